@@ -21,13 +21,15 @@ import math
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from itertools import product
 from math import prod
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.analysis.dead_variables import always_armed, clock_variables, restarts
 from oneleader.modelcheck.analysis.effort import MOST, Effort, GaveUp
-from oneleader.modelcheck.analysis.unknown_values import UNKNOWN, Above, KnownScope, abstract
+from oneleader.modelcheck.analysis.remembered import Given, Look, Looking, Remembered
+from oneleader.modelcheck.analysis.unknown_values import SELF, UNKNOWN, Above, KnownScope, abstract
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.modelcheck.semantics.reference import values_of
 from oneleader.spec.lint import nodes
@@ -63,6 +65,7 @@ from oneleader.spec.protocol import (
     Variable,
     Wait,
 )
+from oneleader.spec.protocol import Local as Parameter
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -145,9 +148,9 @@ def _for_kind(model: Model, kind: str, above: frozenset[Place], effort: Effort, 
     domains = {v.name: _domain(model, kind, v, above) for v in declared.variables if v.name in sizes}
     ordered = tuple(domains)
     dead: dict[tuple[int, Local], frozenset[Packet]] = {}
+    receiver = _Receiver(model, kind, domains, above, singly, effort, covers)
     for name in model.names[model.kind_index[kind]]:
-        found = _Receiver(model, name, domains, above, singly, effort, covers).dead()
-        dead |= {(name.number, local): packets for local, packets in found.items()}
+        dead |= {(name.number, local): packets for local, packets in receiver.dead(name).items()}
     return DeadMessages(kind, ordered, tuple(domains[v] for v in ordered), dead)
 
 
@@ -203,13 +206,29 @@ def _values(model: Model, of: Type, cap: int) -> list[Value]:
 # One receiver --------------------------------------------------------------------------------------------------------
 
 
+Change = tuple[tuple[Value, ...] | None, ...]
+"""For each variable of the projection, the values that it may have afterwards; None where it is left as it is."""
+
+
+class _Handled(NamedTuple):
+    """Whether a receiver may react, what it may change, and what it took to find that out."""
+
+    reacts: bool
+    changes: set[Change]
+    effort: int
+
+
+Handling = Remembered[_Handled]
+"""The handlers of one event. They are given a projected state, the receiver, the arguments and the sender."""
+
+
 class _Receiver:
-    """The projected graph of one receiver."""
+    """The projected graphs of the receivers of one kind."""
 
     def __init__(
         self,
         model: Model,
-        me: Name,
+        kind: str,
         domains: dict[str, tuple[Value, ...]],
         above: frozenset[Place],
         singly: frozenset[str],
@@ -222,42 +241,45 @@ class _Receiver:
         self.singly = singly
         self.covers = covers
         self.always_armed = frozenset() if covers else always_armed(model, effort.until)
-        self.me = me
         self.domains = domains
         self.variables = tuple(domains)
-        self.kind = model.protocol.kind(me.kind)
-        self.starting = [h for h in model.protocol.handlers if h.kind == me.kind and isinstance(h.event, OnStart)]
-        self.spontaneous = [
-            h for h in model.protocol.handlers if h.kind == me.kind and not isinstance(h.event, OnMessage | OnStart)
-        ]
+        self.kind = model.protocol.kind(kind)
+        self.unchanged = {name: Given(position) for position, name in enumerate((*self.variables, SELF))}
+        handlers = [handler for handler in model.protocol.handlers if handler.kind == kind]
+        self.starting = self._handling([(one, ()) for one in handlers if isinstance(one.event, OnStart)])
+        self.own = [self._own_event(one) for one in handlers if not isinstance(one.event, OnMessage | OnStart)]
+        self.receiving = {m.name: self._receiving(m.name) for m in model.protocol.messages if m.receiver == kind}
 
-    def dead(self) -> dict[Local, frozenset[Packet]]:
+    def dead(self, me: Name) -> dict[Local, frozenset[Packet]]:
         """The dead packets of each projected state that can be reached at all. Raises GaveUp."""
-        universe = list(self._universe())
+        universe = list(self._universe(me))
+        arriving = [(self.receiving[one.message], (me.number, *one.arguments, one.sender.number)) for one in universe]
         # Where processes change places, each may have what another one was given.
         declared = [self.kind.variable(name) for name in self.variables]
         begins = [self.domains[one.name] if one.given is not None else (one.initial,) for one in declared]
         sources: dict[Local, set[Local]] = defaultdict(set)
-        reacting: dict[Packet, set[Local]] = {packet: set() for packet in universe}
-        waiting = [local for initial in product(*begins) for local in (initial, *self._started(initial))]
+        reacting: list[set[Local]] = [set() for _ in universe]
+        waiting = [local for first in product(*begins) for local in (first, *self._started(first, me))]
         seen = set(waiting)
         while waiting:
             local = waiting.pop()
-            following = set(self._own_steps(local))
-            self.effort.spend(len(universe))
-            for packet in universe:
-                reacts, after = self._receive(local, packet)
-                if reacts:
-                    reacting[packet].add(local)
-                    following |= after
+            following = set(self._own_steps(local, me))
+            effort, changes = len(universe), set[Change]()
+            for (handling, arguments), reacts in zip(arriving, reacting, strict=True):
+                handled = handling(local + arguments)
+                effort += handled.effort
+                if handled.reacts:
+                    reacts.add(local)
+                    changes |= handled.changes
+            following.update(self._after(local, _Handled(True, changes, effort)))
             for one in following:
                 sources[one].add(local)
                 if one not in seen:
                     seen.add(one)
                     waiting.append(one)
         found: dict[Local, set[Packet]] = {local: set() for local in seen}
-        for packet in universe:
-            for local in seen - self._all_leading_to(reacting[packet], sources):
+        for packet, reacts in zip(universe, reacting, strict=True):
+            for local in seen - self._all_leading_to(reacts, sources):
                 found[local].add(packet)
         return {local: frozenset(packets) for local, packets in found.items() if packets}
 
@@ -265,17 +287,16 @@ class _Receiver:
         found = set(targets)
         waiting = list(targets)
         while waiting:
-            self.effort.spend()
-            for source in sources[waiting.pop()]:
-                if source not in found:
-                    found.add(source)
-                    waiting.append(source)
+            new = sources[waiting.pop()] - found
+            found |= new
+            waiting += new
+        self.effort.spend(len(found))
         return found
 
-    def _universe(self) -> Iterator[Packet]:
+    def _universe(self, me: Name) -> Iterator[Packet]:
         """Every packet that may ever be addressed to this receiver."""
         for message in self.model.protocol.messages:
-            if message.receiver != self.me.kind:
+            if message.receiver != me.kind:
                 continue
             domains = []
             for position, (_, of) in enumerate(message.parameters):
@@ -284,52 +305,63 @@ class _Receiver:
                 domains.append([*_values(self.model, of, cap), *([Above(cap)] if place in self.above else [])])
             senders = self.model.names[self.model.kind_index[message.sender]]
             if message.name not in self.singly:
-                senders = tuple(sender for sender in senders if sender != self.me)
+                senders = tuple(sender for sender in senders if sender != me)
             for sender in senders:
                 for arguments in product(*domains):
-                    yield Packet(message.name, sender, self.me, arguments)
+                    yield Packet(message.name, sender, me, arguments)
 
-    def _receive(self, local: Local, packet: Packet) -> tuple[bool, set[Local]]:
-        candidates = []
-        for handler, event in self.model.receivers[packet.message]:
-            bound = {p.identity: a for p, a in zip(event.parameters, packet.arguments, strict=True)}
-            candidates.append((handler, {**bound, event.sender.identity: packet.sender.number}))
-        return self._handle(local, candidates)
+    def _receiving(self, message: str) -> Handling:
+        return self._handling([(handler, (*on.parameters, on.sender)) for handler, on in self.model.receivers[message]])
 
-    def _own_steps(self, local: Local) -> Iterator[Local]:
-        for handler in self.spontaneous:
-            parameters = handler.event.parameters if isinstance(handler.event, OnInput) else ()
-            self.effort.spend(prod(count_of(p.type, self.model.size) for p in parameters))
-            for arguments in product(*(values_of(self.model, p.type) for p in parameters)):
-                bound = {p.identity: a for p, a in zip(parameters, arguments, strict=True)}
-                yield from self._handle(local, [(handler, bound)])[1]
+    def _own_event(self, handler: Handler) -> tuple[Handling, list[Local]]:
+        """A timeout, an action or an input, with all arguments that it may have. Raises GaveUp."""
+        parameters = handler.event.parameters if isinstance(handler.event, OnInput) else ()
+        self.effort.spend(prod(count_of(p.type, self.model.size) for p in parameters))
+        all_arguments = list(product(*(values_of(self.model, p.type) for p in parameters)))
+        return self._handling([(handler, parameters)]), all_arguments
+
+    def _own_steps(self, local: Local, me: Name) -> Iterator[Local]:
+        for handling, all_arguments in self.own:
+            self.effort.spend(len(all_arguments))
+            for arguments in all_arguments:
+                yield from self._after(local, handling((*local, me.number, *arguments)))
         for disk in restarts(self.model):
             reset = tuple(
                 value if self.kind.variable(name).survives(disk) else self.kind.variable(name).initial
                 for name, value in zip(self.variables, local, strict=True)
             )
             yield reset
-            yield from self._started(reset)
+            yield from self._started(reset, me)
 
-    def _started(self, local: Local) -> set[Local]:
-        return self._handle(local, [(handler, {}) for handler in self.starting])[1]
+    def _started(self, local: Local, me: Name) -> Iterator[Local]:
+        return self._after(local, self.starting((*local, me.number)))
 
-    def _handle(self, local: Local, candidates: list[tuple[Handler, dict[int, Value]]]) -> tuple[bool, set[Local]]:
-        """Whether it may react, and the projected states after it."""
-        reacts = False
-        after: set[Local] = set()
-        for handler, arguments in candidates:
-            self.effort.spend()
-            run = _Run(self, dict(zip(self.variables, local, strict=True)), arguments, False)
+    def _after(self, local: Local, handled: _Handled) -> Iterator[Local]:
+        """The projected states that follow. What is remembered counts as if it were run again."""
+        self.effort.spend(handled.effort)
+        for change in handled.changes:
+            yield from product(*((old,) if new is None else new for old, new in zip(local, change, strict=True)))
+
+    def _handling(self, candidates: list[tuple[Handler, tuple[Parameter, ...]]]) -> Handling:
+        return Remembered(partial(self._handle, candidates))
+
+    def _handle(self, candidates: list[tuple[Handler, tuple[Parameter, ...]]], look: Look) -> _Handled:
+        effort = Effort(self.effort.left, self.effort.until)
+        reacts, changes = False, set()
+        for handler, parameters in candidates:
+            effort.spend()
+            arguments = {one.identity: Given(at) for at, one in enumerate(parameters, len(self.unchanged))}
+            run = _Run(self, effort, look, self.unchanged, arguments, False)
             decided = True if handler.guard is None else abstract(handler.guard, run.scope())
             if decided is False:
                 continue
             for end in _block(handler.body, [run]):
                 reacts = reacts or end.done
-                after |= set(end.locals_within())
+                if (change := end.change()) is not None:
+                    changes.add(change)
             if decided is True:
                 break
-        return reacts, after
+        return _Handled(reacts, changes, self.effort.left - effort.left)
 
 
 def _sent_singly(protocol: Protocol) -> frozenset[str]:
@@ -342,35 +374,40 @@ def _sent_singly(protocol: Protocol) -> frozenset[str]:
 
 
 class _Run(NamedTuple):
-    """A handler being run: values known or `UNKNOWN`; `done` once it has reacted."""
+    """A handler being run: values known, `Given` or `UNKNOWN`; `done` once it has reacted."""
 
     receiver: _Receiver
+    effort: Effort
+    look: Look
     values: dict[str, Value]
     locals: dict[int, Value]
     done: bool
 
     def scope(self) -> KnownScope:
-        return KnownScope(self.receiver.model, self.receiver.me, self.values, self.locals)
+        values, named = Looking(self.values, self.look), Looking(self.locals, self.look)
+        return KnownScope(self.receiver.model, Name(self.receiver.kind.name, 0), values, named)
 
     def covered(self) -> _Run:
         """After something that changes nothing by itself, or leads to no state at all."""
         return self._replace(done=self.done or self.receiver.covers)
 
-    def locals_within(self) -> Iterator[Local]:
-        """The projected states that this may be, within the bounds; an unknown value may be any."""
-        choices = []
+    def change(self) -> Change | None:
+        """An unknown value may be any. None where it has left the bounds."""
+        choices: list[tuple[Value, ...] | None] = []
         for name, domain in self.receiver.domains.items():
             value = self.values[name]
-            if value is UNKNOWN:
+            if isinstance(value, Given):
+                choices.append(None)
+            elif value is UNKNOWN:
                 choices.append(domain)
             elif value in domain:
                 choices.append((value,))
             elif isinstance(domain[-1], Above) and value > domain[-1].limit:
                 choices.append((domain[-1],))
             else:
-                return
-        self.receiver.effort.spend(prod(map(len, choices)))
-        yield from product(*choices)
+                return None
+        self.effort.spend(prod(len(some) for some in choices if some is not None))
+        return tuple(choices)
 
 
 def _block(statements: tuple[Statement, ...], runs: list[_Run]) -> list[_Run]:
@@ -380,7 +417,7 @@ def _block(statements: tuple[Statement, ...], runs: list[_Run]) -> list[_Run]:
 
 
 def _statement(statement: Statement, run: _Run) -> list[_Run]:
-    run.receiver.effort.spend()
+    run.effort.spend()
     match statement:
         case If(arms):
             ends: list[_Run] = []
@@ -404,10 +441,12 @@ def _statement(statement: Statement, run: _Run) -> list[_Run]:
             bound = {p.identity: abstract(a, run.scope()) for p, a in zip(procedure.parameters, arguments, strict=True)}
             return _block(procedure.body, [run.covered()._replace(locals={**run.locals, **bound})])
         case Assign(variable, None, value) if variable in run.values:
-            if _stays(variable, value, run):
+            new = abstract(value, run.scope())
+            # Where it makes no difference, the old value is not looked at: then more is remembered.
+            if (not run.done or new is UNKNOWN or isinstance(new, Above)) and _stays(variable, value, run):
                 return [run.covered()]
-            return [run._replace(values={**run.values, variable: abstract(value, run.scope())}, done=True)]
-        case Reset(timer) if (run.receiver.me.kind, timer) in run.receiver.always_armed:
+            return [run._replace(values={**run.values, variable: new}, done=True)]
+        case Reset(timer) if (run.receiver.kind.name, timer) in run.receiver.always_armed:
             return [run.covered()]
         case Assign() | Send() | Broadcast() | Reset() | Stop():
             return [run._replace(done=True)]
@@ -433,4 +472,4 @@ def _stays(variable: str, value: Expression, run: _Run) -> bool:
             return abstract(Compare(Comparison.LESS_EQUAL, other, mine), run.scope()) is True
         case _:
             found = abstract(value, run.scope())
-            return found is not UNKNOWN and not isinstance(found, Above) and bool(found == run.values[variable])
+            return found is not UNKNOWN and not isinstance(found, Above) and bool(found == run.scope().values[variable])

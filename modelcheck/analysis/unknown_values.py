@@ -6,6 +6,7 @@ as this can tell, and `UNKNOWN` otherwise. It is never wrong, only sometimes les
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, NamedTuple, assert_never
 
@@ -54,6 +55,8 @@ class _Unknown:
 
 
 UNKNOWN: Final = _Unknown()
+SELF: Final = "self"
+"""No variable is called so. Among the values of a scope, it says who runs the handler, whoever `me` is."""
 
 
 @dataclass(frozen=True)
@@ -68,8 +71,8 @@ class KnownScope(NamedTuple):
 
     model: Model
     me: Name
-    values: dict[str, Value]
-    locals: dict[int, Value]
+    values: Mapping[str, Value]
+    locals: Mapping[int, Value]
 
 
 def abstract(expression: Expression, scope: KnownScope) -> Value:
@@ -84,7 +87,7 @@ def abstract(expression: Expression, scope: KnownScope) -> Value:
         case Local():
             return scope.locals.get(expression.identity, UNKNOWN)
         case Self():
-            return scope.me.number
+            return scope.values.get(SELF, scope.me.number)
         case Read():
             return scope.values.get(expression.variable, UNKNOWN)
         case Not():
