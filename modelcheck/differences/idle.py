@@ -3,7 +3,8 @@ nothing reads before they are set. Nobody is told of them, and pairs of states t
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections import deque
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages, dead_messages
@@ -53,8 +54,20 @@ class Idle:
         return packet in table.dead.get((packet.receiver.number, local), frozenset())
 
 
+_lately: deque[tuple[frozenset[tuple[str, str]], Idle]] = deque(maxlen=8)
+"""One spec is compared with many, one after another. A model has no hash."""
+
+
 def idle_in(model: Model, seen: frozenset[tuple[str, str]]) -> Idle:
     """All that is found out. Variables that are `seen` always make a difference."""
+    known = next((one for one in _lately if one[0] == seen and one[1].model == model), None)
+    if known is not None:
+        _lately.remove(known)
+    _lately.append(known or (seen, _found_out(model, seen)))
+    return replace(_lately[-1][1], model=model)
+
+
+def _found_out(model: Model, seen: frozenset[tuple[str, str]]) -> Idle:
     try:
         variables = tuple(one for one in dead_variables(model) if (one.kind, one.variable) not in seen)
         armed = always_armed(model)

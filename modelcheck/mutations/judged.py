@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from enum import Enum
-from itertools import chain
+from itertools import chain, tee
 from typing import TypeVar, assert_never
 
 from oneleader.modelcheck.differences.aligned import all_aligned
@@ -186,10 +186,11 @@ class Judge:
         reached: set[str] = set()
         within: dict[str, None] = {}
         of_sizes = [(row, sizes) for row in self.check.rows for sizes in row.sizes]
-        for lost in (False, True):
-            for two in chain.from_iterable(
-                all_aligned(mutation.protocol, self.protocol, row, sizes, self.options) for row, sizes in of_sizes
-            ):
+        pairs = chain.from_iterable(
+            all_aligned(mutation.protocol, self.protocol, row, sizes, self.options) for row, sizes in of_sizes
+        )
+        for lost, each in zip((False, True), tee(pairs), strict=True):
+            for two in each:
                 options = self._within(until)
                 found = _searched(two.turned if lost else two, options, self.at_first)
                 if found.run is not None:

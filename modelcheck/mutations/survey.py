@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from multiprocessing import active_children, get_context
 
+from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.mutations.judged import A_LITTLE, SOME, Alike, Judge, Judged, Question, Unknown, Unnoticed
 from oneleader.modelcheck.mutations.planted import Mutation, planted
 from oneleader.modelcheck.search.alarm import interrupted_after
@@ -114,8 +115,8 @@ class Surveying:
         if remaining < 0:
             return False
         limits = replace(self.options.limits, threads=self.jobs, seconds=remaining)
-        judge = Judge(self.protocol, check, self.options, each=self.each)
-        memory = MEMORY
+        judge = Judge(self.protocol, _smallest_first(check), self.options, each=self.each)
+        memory, choice = MEMORY, self.options.choice
         if question is not Question.DIFFERENCE:
             verdict = self._of_the_spec(check, replace(self.options, limits=limits))
             if verdict is None:
@@ -129,8 +130,10 @@ class Surveying:
             memory += TIMES * largest
             # Where most are noticed only when all is searched, that is worth trying at once.
             judge = replace(judge, claims=claims, at_first=SOME if largest <= SOME // 2 else A_LITTLE)
-        limits = replace(self.options.limits, memory_bytes=memory)
-        with _workers(self.jobs, replace(judge, options=replace(self.options, limits=limits))) as pool:
+            if _gave_up_on_dead_messages(verdict):
+                choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
+        options = replace(self.options, limits=replace(self.options.limits, memory_bytes=memory), choice=choice)
+        with _workers(self.jobs, replace(judge, options=options)) as pool:
             return self._judge(pool, left, question)
 
     def _of_the_spec(self, check: Check, options: Options) -> Verdict | None:
@@ -183,6 +186,18 @@ def _all(protocol: Protocol, seconds: float) -> tuple[Mutation, ...]:
             if not alarm.has_rung:
                 raise
     raise _TimeOver
+
+
+def _smallest_first(check: Check) -> Check:
+    """Where nobody can lead any more, all that may follow is searched: with fewer processes that is soon done."""
+    return replace(check, rows=tuple(sorted(check.rows, key=lambda row: min(map(sum, row.sizes)))))
+
+
+def _gave_up_on_dead_messages(verdict: Verdict) -> bool:
+    """Then it would for each mistake, too, and that takes longer than most searches."""
+    remarks = (remark for one in verdict.explorations for remark in one.remarks)
+    gave_up = any(remark.startswith(f"{DEAD_MESSAGES} off") for remark in remarks)
+    return gave_up and not any(DEAD_MESSAGES in one.reductions for one in verdict.explorations)
 
 
 def claims_of(verdict: Verdict) -> tuple[frozenset[str] | None, tuple[str, ...]]:
