@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.native.build import QUICKLY_COMPILED, trying_no_harder
 from oneleader.modelcheck.search.alarm import interrupted_after
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import NoEngine
@@ -24,7 +25,7 @@ def with_what_stops_it(protocol: Protocol, check: Check, verdict: Verdict, optio
         return verdict
     found: dict[tuple[str, int], str] = {}
     # Whoever does not want to wait gets the verdict without it.
-    with suppress(KeyboardInterrupt), interrupted_after(SECONDS):
+    with suppress(KeyboardInterrupt), interrupted_after(SECONDS), trying_no_harder(QUICKLY_COMPILED):
         for row in check.rows:
             _look(protocol, row, options, left, found)
     return replace(verdict, coverage=replace(verdict.coverage, stopped_by=tuple(sorted(found.items()))))
