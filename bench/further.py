@@ -1,0 +1,66 @@
+"""What it costs to look further than a check does: `check --for`, `diff` and `mutate`, beside the check itself.
+
+    python -m bench.further [NAME ...] [--seconds 10] [--document]
+
+Each is a whole command, with a cache of its own, so that the C compiler's time is part of it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+import tempfile
+from collections.abc import Sequence
+from typing import Any
+
+from bench.measure import machine, run_process
+from bench.tables import RESULTS, markdown_table, replace_block
+
+COMMAND = "python -m bench.further"
+TITLES = ("spec", "check", "diff", "mistakes", "mutate", "each mistake", "`--for` adds", "and comes to")
+
+
+def cost(*arguments: str) -> tuple[float, Any]:
+    """The processor time of a command, and what it says as JSON. Raises ValueError where it says none."""
+    with tempfile.TemporaryDirectory() as cache:
+        command = [sys.executable, "-m", "oneleader", *arguments, "--json"]
+        done = run_process(command, environment={**os.environ, "ONELEADER_CACHE": cache})
+    _, begun, rest = done.output.partition("{\n")
+    try:
+        return done.cpu_seconds, json.loads(begun + rest)
+    except json.JSONDecodeError:
+        raise ValueError(f"{' '.join(arguments)}: {done.output[-300:]}") from None
+
+
+def row(name: str, seconds: float) -> tuple[str, ...]:
+    check = ("check", name, "--check", "quick", "--threads", "1")
+    checking, _ = cost(*check)
+    comparing, _ = cost("diff", name, name)
+    planting, survey = cost("mutate", name, "--check", "quick", "--jobs", "1")
+    raising, verdict = cost(*check, "--for", f"{seconds:g} s")
+    mistakes = len(survey["mistakes"])
+    reached = "; ".join(f"`{one['reached']}`" for one in verdict["beyond"]["bounds"])
+    before = (f"`{name}`", f"{checking:.1f} s", f"{comparing:.1f} s", str(mistakes), f"{planting:.0f} s")
+    return (*before, f"{planting / mistakes:.1f} s", f"{raising - checking:.1f} s", reached)
+
+
+def main(arguments: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("names", nargs="*", metavar="NAME", default=["ring", "paxos"], help="shipped specs that hold")
+    parser.add_argument("--seconds", type=float, default=10.0, help="for `--for`; %(default)s")
+    parser.add_argument("--document", action="store_true", help="put the table into bench/results/further.md")
+    asked = parser.parse_args(arguments)
+    try:
+        table = markdown_table(TITLES, [row(name, asked.seconds) for name in asked.names])
+    except ValueError as problem:
+        parser.error(str(problem))
+    text = f"{machine()}; `--for '{asked.seconds:g} s'`.\n\n{table}"
+    if asked.document:
+        replace_block(RESULTS / "further.md", COMMAND, text)
+    print(text, end="")
+
+
+if __name__ == "__main__":
+    main()
