@@ -1,6 +1,6 @@
 """What it takes to say how late something recovers: `recovers ... within`, of each shipped spec that has it.
 
-    python -m bench.lateness [--runs 3] [--document]
+    python -m bench.lateness [NAME ...] [--runs 3] [--document]
 
 The times are processor time of the spec's first check, the least of all runs: as it is, and without that property. The
 C compiler's are not among them.
@@ -38,28 +38,33 @@ class Measured:
 
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="of these specs alone")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--document", action="store_true", help="put the table into bench/results/lateness.md")
     given = parser.parse_args(arguments)
-    text = f"{machine()}.\n\n{table(list(measured(given.runs)))}"
+    if unknown := sorted(set(given.names) - set(shipped(PROTOCOLS))):
+        parser.error(f"no shipped spec that is to hold: {', '.join(unknown)}")
+    text = f"{machine()}.\n\n{table(list(measured(given.names, given.runs)))}"
     if given.document:
         replace_block(RESULTS / "lateness.md", COMMAND, text)
     print(text, end="")
 
 
-def measured(runs: int) -> Iterator[Measured]:
-    for name, path in shipped(PROTOCOLS).items():
-        protocol, _ = load(path)
-        for claim in protocol.properties:
-            if claim.kind is PropertyKind.RECOVERS and claim.within is not None:
-                yield of(name, protocol, claim, runs)
+def measured(names: Sequence[str], runs: int) -> Iterator[Measured]:
+    """Of each spec the first such property: that somebody leads again."""
+    for name in names or shipped(PROTOCOLS):
+        protocol, _ = load(shipped(PROTOCOLS)[name])
+        claims = (one for one in protocol.properties if one.kind is PropertyKind.RECOVERS and one.within is not None)
+        if (claim := next(claims, None)) is not None:
+            yield of(name, protocol, claim, runs)
 
 
 def of(name: str, protocol: Protocol, claim: Property, runs: int) -> Measured:
     without = replace(protocol, properties=tuple(one for one in protocol.properties if one is not claim))
     verdict, late = least(protocol, runs)
     _, alone = least(without, runs)
-    (found,) = (one for part in verdict.explorations for one in part.liveness if isinstance(one, Late))
+    futures = (one for part in verdict.explorations for one in part.liveness)
+    found = next(one for one in futures if isinstance(one, Late) and one.claim.name == claim.name)
     states = sum(part.outcome.states for part in verdict.explorations if part.outcome is not None)
     return Measured(name, found.latest, states, alone, late)
 
