@@ -48,7 +48,7 @@ def row(name: str, seconds: float) -> tuple[str, ...]:
 
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("names", nargs="*", metavar="NAME", default=["ring", "paxos"], help="shipped specs that hold")
+    parser.add_argument("names", nargs="*", metavar="NAME", default=["ring"], help="shipped specs that hold; ring")
     parser.add_argument("--seconds", type=float, default=10.0, help="for `--for`; %(default)s")
     parser.add_argument("--document", action="store_true", help="put the table into bench/results/further.md")
     asked = parser.parse_args(arguments)
