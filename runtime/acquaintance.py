@@ -104,6 +104,7 @@ class Acquaintance:
     ) -> None:
         self._store, self._me, self._peers = store, me, frozenset(peers)
         self._path, self._tell, self._stop = path, tell, stop
+        self._members_change = process.founders is not None
         fields = store.load()
         self.promises = Promises(store, made=any(map(is_promise, fields)))
         kept = STATES.decode(fields[ROW]) if ROW in fields else States(BEFORE)
@@ -157,7 +158,7 @@ class Acquaintance:
             self.refused(peer, told[self._me])
         # Where two know a node by two births, it was emptied between them, and the first one counts.
         news = {one: birth for one, birth in told.items() if birth < self.known.get(one, birth + 1)}
-        if news := {one: birth for one, birth in news.items() if one in self._peers}:
+        if news := {one: birth for one, birth in news.items() if self._may_meet(one)}:
             self._learn(news)
 
     def refused(self, peer: Name, met: int | None) -> None:
@@ -166,19 +167,22 @@ class Acquaintance:
         if self.birth is None:
             return
         if self._is_blank or (met is not None and met < self.birth):
+            mend = "start a new cluster, with a new name and new files"
+            if self._members_change:
+                mend = f"give this host a name that was never in use, and say `members replace {self._me}` to a member"
             self._stop(
                 KnownOtherwise(
                     f"{peer} has met {self._me} with another state than the one in {self._path}, which was made at "
                     f"{moment(self.birth / 1e9)}. The disk was emptied or is not mounted, or another process goes by "
                     f"the name of {self._me}. Bring the old state back, and start the node again. Until then it takes "
                     f"no part, as it does not know how it has voted. If that state is lost, the others go on while "
-                    f"they are a majority; to have all nodes again, start a new cluster, with a new name and new files"
+                    f"they are a majority; to have all nodes again, {mend}"
                 )
             )
 
-    def may_meet(self, peer: Name) -> None:
-        """That there is another peer."""
-        self._peers |= {peer}
+    def _may_meet(self, one: Name) -> bool:
+        """Where members change, that is anybody: its birth has to be known by the time that its vote counts here."""
+        return one in self._peers or (self._members_change and one != self._me)
 
     def _learn(self, births: Mapping[Name, int]) -> bool:
         """Whether it is on disk."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Protocol
 
 import msgspec
@@ -20,7 +20,7 @@ import msgspec
 from oneleader.runtime.config import Settings
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Replica
-from oneleader.runtime.storage import DurableStore
+from oneleader.runtime.storage import DurableStore, StorageFailed
 from oneleader.runtime.transport.addresses import Address, BadAddress, parse_address
 
 ROW: Final = "where members are"
@@ -28,6 +28,10 @@ ROW: Final = "where members are"
 ADD, REMOVE = "add", "remove"
 AGAIN = 0.1
 """Seconds until a change that is not made yet is asked for again."""
+MOST = 999
+"""Names."""
+FEWEST = 2
+"""Members: one alone would wait for ever for a vote."""
 PATIENCE = 3.0
 """After so many seconds whoever asked is told what it waits for."""
 
@@ -104,9 +108,25 @@ def _take(addresses: dict[Name, Address], name: Name, one: Where) -> None:
         addresses[name] = parse_address(one.address)
 
 
+def _is_place(one: Where) -> bool:
+    try:
+        _take({}, Name(one.kind, one.number), one)
+    except BadAddress:
+        return False
+    return 0 <= one.number < MOST
+
+
+def _listed(members: Iterable[Name]) -> str:
+    return ", ".join(map(str, sorted(members)))
+
+
+def _planned(change: str, members: set[Name]) -> str:
+    return f"{change}: the members will be {_listed(members)}"
+
+
 class Electorate:
-    """Of one node. `tell` writes a note to all others; `hand_over` lets another node lead; `learned` is told whom the
-    node has come to know. To be used in the node's loop."""
+    """Of one node. `tell` writes a note to all others; `hand_over` lets another node lead. `everyone` is the
+    replica's, and is changed as others come and go. To be used in the node's loop."""
 
     def __init__(
         self,
@@ -115,13 +135,13 @@ class Electorate:
         transport: Reaching,
         store: DurableStore,
         known: dict[Name, Where],
+        everyone: dict[str, frozenset[int]],
         tell: Callable[[bytes], None],
         hand_over: Callable[[], None],
-        learned: Callable[[Name], None],
     ) -> None:
         self._settings, self._replica, self._transport, self._store = settings, replica, transport, store
-        self._known = known
-        self._tell, self._hand_over, self._learned = tell, hand_over, learned
+        self._known, self._everyone = known, everyone
+        self._tell, self._hand_over = tell, hand_over
         self._changed_at = 0.0
         self._awaited: dict[Granted, asyncio.Event] = {}
 
@@ -140,37 +160,52 @@ class Electorate:
         instead_of: str | None = None,
     ) -> None:
         """Makes a node a member, once it runs and has caught up. Its address is needed where no node knows it yet, and
-        may be that of a member that is gone, which it is there `instead_of`. `told` is called with what is waited for.
-        Raises CannotChange."""
+        may be that of a member that is gone, which it is there `instead_of`. `told` is called with what will be done,
+        and what is waited for. Raises CannotChange."""
         one, gone = self._named(name), None if instead_of is None else self._named(instead_of)
+        self._takes_part()
+        if gone is not None and gone not in self.members() and one not in self.members():
+            raise CannotChange(f"{gone} is no member, as far as this node knows: {_listed(self.members())} are")
         if address is not None:
             try:
                 where = parse_address(address)
             except BadAddress as problem:
                 raise CannotChange(str(problem)) from None
             taken = next((other for other, its in self._settings.addresses.items() if its == where), one)
-            if taken == gone != self._settings.me:
-                self._place(gone, None)
+            if taken == gone == self._settings.me:
+                raise CannotChange(f"{gone} runs at {where} still, and it is who was asked: stop it, and ask another")
+            if taken == gone:
+                self._place(taken, None)
             elif taken != one:
                 raise CannotChange(f"{taken} is at {where}: remove it first, or replace it")
             self._place(one, str(where))
         elif one not in self._settings.addresses:
             raise CannotChange(f"nobody knows where {one} is: say its address, HOST:PORT")
+        told(_planned(f"{one} is to join", {*self.members(), one}))
         await self._change(one, stays=True, told=told)
 
     async def remove(self, name: str, told: Callable[[str], None] = lambda _: None) -> None:
         """Makes a member none. It may be gone already. Raises CannotChange."""
         one = self._named(name)
+        self._takes_part()
+        left = set(self.members()) - {one}
+        if one in self.members() and len(left) < FEWEST:
+            raise CannotChange(f"without {one} nobody is left to vote for another: add a member first")
+        told(_planned(f"{one} is to go", left))
         await self._change(one, stays=False, told=told)
         self._place(one, None)
+
+    def _takes_part(self) -> None:
+        if self._replica.failure is not None:
+            raise CannotChange(f"{self._settings.me} takes no part, so ask another node: {self._replica.failure}")
 
     def _named(self, text: str) -> Name:
         kind = self._settings.me.kind
         number = text.removeprefix(kind)
         if not text.startswith(kind) or not number.isdecimal() or not number.isascii() or number.startswith("0"):
             raise CannotChange(f"{text!r} is no {kind}: members are called {kind}1, {kind}2 and so on")
-        if len(number) > 4:
-            raise CannotChange(f"{text}: take the next number that was never in use")
+        if len(number) > len(str(MOST)):
+            raise CannotChange(f"{text}: take the next number that was never in use; there are {MOST}")
         return Name(kind, int(number) - 1)
 
     async def _change(self, one: Name, *, stays: bool, told: Callable[[str], None]) -> None:
@@ -180,6 +215,7 @@ class Electorate:
         loop = asyncio.get_running_loop()
         patience = loop.time() + PATIENCE
         while not granted.is_set():
+            self._takes_part()
             wish = Wish(one.number, stays)
             self._grant(wish)
             self._tell(msgspec.msgpack.encode(wish))
@@ -203,6 +239,12 @@ class Electorate:
 
     # What other nodes say
 
+    def strangers(self) -> frozenset[Name]:
+        """Who may have joined without this node's hearing of it. They are listened to for where members are: all whom
+        it knows may have gone meanwhile."""
+        me = self._settings.me
+        return frozenset(Name(me.kind, number) for number in range(MOST)) - {me, *self._known}
+
     def greeting(self) -> bytes:
         """What is written to another node before anything else."""
         return msgspec.msgpack.encode(Places(tuple(self._known.values())))
@@ -215,8 +257,7 @@ class Electorate:
             return
         match note:
             case Places(known):
-                for one in known:
-                    self._learn(one)
+                self._learn(known)
             case Wish():
                 self._grant(note)
             case Granted():
@@ -226,14 +267,15 @@ class Electorate:
     def _grant(self, wish: Wish) -> None:
         """Does what is wished for, if this node leads and may do it now; says so when that is done."""
         replica, me = self._replica, self._settings.me
-        if replica.token is None:
+        if replica.leading() is None:  # who was succeeded may know older members
             return
         if (Name(me.kind, wish.number) in self.members()) != wish.stays:
             if wish.number == me.number:  # whoever leads next takes it out
                 self._hand_over()
                 return
-            if wish.number not in replica.everyone[me.kind]:
+            if wish.stays and Name(me.kind, wish.number) not in self._settings.addresses:
                 return
+            self._everyone[me.kind] |= {wish.number}  # of a member that is gone, no address may be left
             began = asyncio.get_running_loop().time()
             if replica.ask(ADD if wish.stays else REMOVE, wish.number):
                 self._changed_at = began
@@ -246,24 +288,33 @@ class Electorate:
     # Where members are
 
     def _place(self, one: Name, address: str | None) -> None:
-        self._learn(Where(one.kind, one.number, address, time.time_ns()))
+        """What is said here is said last, also where the clock of who spoke before is ahead."""
+        since = max(time.time_ns(), self._known[one].since + 1 if one in self._known else 0)
+        self._learn((Where(one.kind, one.number, address, since),))
 
-    def _learn(self, one: Where) -> None:
+    def _learn(self, said: Iterable[Where]) -> None:
         """Takes what is newer than what was known, remembers it, and passes it on."""
-        name, me = Name(one.kind, one.number), self._settings.me
-        before = self._known.get(name)
-        if one.kind != me.kind or (before is not None and before.since >= one.since):
+        me = self._settings.me
+        news: dict[Name, Where] = {}
+        for one in said:
+            name = Name(one.kind, one.number)
+            before = self._known.get(name)
+            if one.kind == me.kind and (before is None or before.since < one.since) and _is_place(one):
+                news[name] = self._known[name] = one
+        if not news:
             return
         try:
-            _take({}, name, one)
-        except BadAddress:
+            self._store.store({ROW: self.greeting()})
+        except StorageFailed as problem:
+            self._replica.stop(problem)
             return
-        self._known[name] = one
-        self._store.store({ROW: msgspec.msgpack.encode(Places(tuple(self._known.values())))})
-        if name != me:
-            self._transport.drop(name)
-            _take(self._settings.addresses, name, one)
-            if name in self._settings.addresses:
-                self._transport.add(name, self._settings.addresses[name])
-                self._learned(name)
-        self._tell(msgspec.msgpack.encode(Places((one,))))
+        addresses = self._settings.addresses
+        for name in news.keys() - {me}:
+            before_at = addresses.get(name)
+            _take(addresses, name, news[name])
+            if addresses.get(name) != before_at:
+                self._transport.drop(name)
+                if name in addresses:
+                    self._transport.add(name, addresses[name])
+        self._everyone.update(self._settings.everyone)
+        self._tell(msgspec.msgpack.encode(Places(tuple(news.values()))))

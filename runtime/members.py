@@ -82,7 +82,7 @@ async def answering(node: Node, state: Path) -> AsyncIterator[None]:
         try:
             yield
         finally:
-            with contextlib.suppress(FileNotFoundError):
+            with contextlib.suppress(OSError):  # its disk may have failed
                 path.unlink()
 
 
@@ -172,5 +172,7 @@ def ask(state: Path, asked: Asked) -> int:
         except KeyboardInterrupt:
             print("not waited for any more: it may still be done", file=sys.stderr)
             return INTERRUPTED
-    print("the node has stopped", file=sys.stderr)
+        except (OSError, msgspec.DecodeError):  # it was killed before it had read all, or in the middle of a line
+            pass
+    print("the node has stopped: say the same again, to this one or another", file=sys.stderr)
     return 1

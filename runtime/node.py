@@ -22,15 +22,18 @@ from random import Random, SystemRandom
 from typing import Any
 
 from oneleader.runtime.acquaintance import Acquaintance, KnownOtherwise, newborn
+from oneleader.runtime.ages import Ages
 from oneleader.runtime.clock import suspended
 from oneleader.runtime.config import Settings
+from oneleader.runtime.connecting import over_tcp, to_peers
+from oneleader.runtime.connecting import tls_files as tls_files
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.counts import Led
 from oneleader.runtime.disk_watch import EVERY, watching
 from oneleader.runtime.electorate import Electorate, lets_members_change, remembered
-from oneleader.runtime.inheriting import beside_of, inherited
+from oneleader.runtime.inheriting import inherited
 from oneleader.runtime.leaving import CannotLeave, hand_over, names_the_next, resign
 from oneleader.runtime.likeness import Likeness
 from oneleader.runtime.probe import is_dead
@@ -42,10 +45,8 @@ from oneleader.runtime.storage import Identity, Storage, StorageFailed
 from oneleader.runtime.telling import Telling
 from oneleader.runtime.term import PATIENCE
 from oneleader.runtime.term import Term as Term
-from oneleader.runtime.transport import Broken, Malformed, Noted, Received, Transport
-from oneleader.runtime.transport.cluster import Cluster
+from oneleader.runtime.transport import Malformed
 from oneleader.runtime.transport.tcp import TcpTransport
-from oneleader.runtime.transport.tls import TlsFiles
 
 log = logging.getLogger("oneleader")
 
@@ -313,15 +314,6 @@ class Node:
             raise problems[0]
 
 
-def tls_files(settings: Settings) -> TlsFiles | None:
-    """None for a node without TLS."""
-    tls = settings.config.tls
-    if tls is None:
-        return None
-    certificate, key = (None if path is None else Path(path) for path in (tls.certificate, tls.key))
-    return TlsFiles(certificate, key, Path(tls.authority))
-
-
 @contextlib.asynccontextmanager
 async def open_node(
     settings: Settings,
@@ -346,6 +338,8 @@ async def open_node(
             failed.exception()  # whoever waits for it is told; nobody has to
 
     def received(sender: Name, payload: bytes) -> None:
+        if ages.is_older(sender):
+            return
         node.telling.leaders.heard(sender)
         if not replica.received(sender, payload):
             raise Malformed
@@ -357,7 +351,7 @@ async def open_node(
             probe.add_done_callback(probes.discard)
 
     async def probed(peer: Name) -> None:
-        if await is_dead(settings.addresses[peer]):
+        if peer in settings.addresses and await is_dead(settings.addresses[peer]):
             node.telling.leaders.gone(peer)
             replica.died(peer)
 
@@ -372,6 +366,7 @@ async def open_node(
 
     def noted(sender: Name, text: bytes) -> None:
         met.noted(sender, text)
+        ages.noted(sender, text)
         like.noted(sender, text)
         node.telling.leaders.noted(sender, text)
         if node.electorate is not None:
@@ -380,6 +375,9 @@ async def open_node(
     def tell(note: bytes) -> None:
         if isinstance(transport, TcpTransport):
             transport.note(note)
+
+    def stop(why: Exception) -> None:
+        replica.stop(why)
 
     like = Likeness(me, settings.timers, random, lambda what: log.warning("%s", what))
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
@@ -392,7 +390,9 @@ async def open_node(
         known = remembered(state.load(), settings.addresses, me) if settings.founders else {}
         everyone = settings.everyone
         transport: TcpTransport | CoordinationTransport
-        met = Acquaintance(store, me, settings.peers, process, config.state, tell, lambda why: replica.stop(why))
+        met: Acquaintance
+        ages = Ages(store, me, config.state, random.getrandbits(62), lambda: met.birth, tell, stop)
+        met = Acquaintance(ages, me, settings.peers, process, config.state, tell, stop)
         if service is not None or config.coordination is not None:
             where = config.coordination if config.coordination is not None else "its own lock service"
             name = f"{settings.me}.{config.cluster}"
@@ -403,22 +403,22 @@ async def open_node(
 
             def greetings() -> tuple[bytes, ...]:
                 more = () if node.electorate is None else (node.electorate.greeting(),)
-                return (met.greeting(), like.greeting, *more)
+                return (met.greeting(), *ages.greetings(), like.greeting, *more)
 
-            transport = _over_tcp(settings, process, met.first(received), broken, noted, random, met, greetings)
-        send = _to(settings, transport)
+            def strangers() -> frozenset[Name]:
+                return frozenset() if node.electorate is None else node.electorate.strangers()
+
+            first = met.first(received)
+            transport = over_tcp(settings, process, first, broken, noted, random, met, greetings, strangers)
+        send = to_peers(settings, transport)
         world = World(loop, random, met.promises, send, changed, fail, record, ran_out, suspended, reached)
         replica = Replica(replace(process, timers=settings.timers), me.number, everyone, world)
         node = Node(settings, replica, transport, failed)
         if isinstance(transport, TcpTransport) and lets_members_change(process):
-
-            def learned(peer: Name) -> None:
-                everyone[peer.kind] |= {peer.number}
-                met.may_meet(peer)
-
             node.electorate = Electorate(
-                settings, replica, transport, store, known, tell, lambda: _hand_over(node), learned
+                settings, replica, transport, store, known, everyone, tell, lambda: _hand_over(node)
             )
+        ages.begin()
         await transport.start()
         disk = loop.create_task(_watch_disk(node, store))
         try:
@@ -431,6 +431,8 @@ async def open_node(
             disk.cancel()
             try:
                 _leave(node)
+                if not replica.away:
+                    ages.remember()
             finally:  # whatever a callback does
                 for probe in tuple(probes):
                     probe.cancel()
@@ -458,43 +460,3 @@ async def _watch_disk(node: Node, store: Storage) -> None:
         await watching(store, Path(node.settings.config.state), lambda: replica.token is not None, node.disk_hangs)
     except StorageFailed as problem:
         replica.stop(problem)
-
-
-def _to(settings: Settings, transport: Transport) -> Callable[[Name, bytes], None]:
-    """Sends to those who are there; what goes to a kind of process that was left out goes nowhere."""
-
-    def send(to: Name, payload: bytes) -> None:
-        if to in settings.peers:
-            transport.send(to, payload)
-
-    return send
-
-
-def _over_tcp(
-    settings: Settings,
-    process: Process[Any, Any],
-    received: Received,
-    broken: Broken,
-    noted: Noted,
-    random: Random,
-    met: Acquaintance,
-    greetings: Callable[[], tuple[bytes, ...]],
-) -> TcpTransport:
-    config, me = settings.config, settings.me
-    peers = {name: address for name, address in settings.addresses.items() if name != me}
-    beside, understood = beside_of(process)
-    cluster = Cluster(
-        config.cluster, process.protocol, process.spec, me, settings.listen, peers, beside, understood, settings.cluster
-    )
-    files = tls_files(settings)
-    return TcpTransport(
-        cluster,
-        received,
-        broken,
-        random,
-        tls=files,
-        insecure=config.insecure,
-        noted=noted,
-        met=met,
-        greetings=greetings,
-    )

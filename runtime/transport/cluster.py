@@ -31,6 +31,8 @@ class Cluster:
     """Whether nodes of that know a message."""
     called: str = ""
     """What the cluster is called in a handshake, where that says more than its name."""
+    strangers: Callable[[], frozenset[Name]] = frozenset
+    """Who may connect and write notes, though it is no peer. Its messages are lost until it is one."""
 
     def __post_init__(self) -> None:
         if self.me in self.peers:

@@ -229,8 +229,9 @@ class TcpTransport:
         self._alive.add(peer)
         way = "to" if connection.dialled else "from"
         self._notices.say(logging.INFO, "connected", (peer, way), peer=peer, way=way, address=connection.remote)
-        link = self._links[peer]
+        link = self._links.get(peer)
         if connection.dialled:
+            assert link is not None
             for greeting in self._greetings() if connection.reads_notes else ():
                 connection.write(NOTE + greeting)
             link.outlet = connection
@@ -242,13 +243,16 @@ class TcpTransport:
             if before is not None:
                 self._stats.replaced += 1
                 before.abort()
-            link.wanted.set()
+            if link is not None:
+                link.wanted.set()
 
     def arrived(self, connection: Connection, payload: bytes) -> None:
         """See `connection.Owner`."""
         assert connection.peer is not None
         if payload.startswith(NOTE):
             self._noted(connection.peer, payload.removeprefix(NOTE))
+            return
+        if connection.peer not in self._terms.peers:
             return
         try:
             self._received(connection.peer, payload)
@@ -261,7 +265,8 @@ class TcpTransport:
     def writable(self, connection: Connection) -> None:
         """See `connection.Owner`."""
         assert connection.peer is not None
-        self._links[connection.peer].flush()
+        if connection.peer in self._links:
+            self._links[connection.peer].flush()
 
     def spoiled(self, connection: Connection, reason: Dropped) -> None:
         """See `connection.Owner`."""
@@ -278,7 +283,7 @@ class TcpTransport:
             return
         if self._from.get(peer) is connection:
             del self._from[peer]
-        if self._links[peer].outlet is connection:
+        if peer in self._links and self._links[peer].outlet is connection:
             self._links[peer].outlet = None
         if broken and not self._closed and peer in self._alive:
             self._alive.discard(peer)
@@ -294,8 +299,11 @@ class TcpTransport:
         return None if self.own is None else self.own.contexts
 
     def _handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
-        names = None if self.own is None else certified(certificate, self._certificate_names)
-        return Handshake(self._terms, dialled, names, tried=0 if dialled is None else self._spec_refused[dialled])
+        strangers = self.cluster.strangers()
+        terms, names = replace(self._terms, peers=self._terms.peers | strangers), None
+        if self.own is not None:
+            names = certified(certificate, certificate_names(strangers, self.cluster.name) | self._certificate_names)
+        return Handshake(terms, dialled, names, tried=0 if dialled is None else self._spec_refused[dialled])
 
     def _refused(self, dialled: Name | None, address: str, refusal: Refusal) -> None:
         counters = self._stats.refused_by_peer if refusal.by_peer else self._stats.refused

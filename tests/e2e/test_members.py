@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +16,10 @@ from oneleader.codegen.python.package import package_of
 from oneleader.spec.shipped import shipped
 from oneleader.spec.typecheck import load
 from tests.e2e.nodes import Nodes, eventually, nodes
-from tests.paths import PYTHONPATH
+from tests.e2e.test_certificates import FILES
+from tests.paths import PYTHONPATH, ROOT
+
+pytestmark = pytest.mark.slow
 
 SPEC = shipped()["production_members"]
 
@@ -31,7 +37,7 @@ def command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, ...]:
 def ask(cluster: Nodes, of: int, *change: str) -> list[str]:
     """The lines that the command prints where it has been done."""
     line = [*cluster.command, "members", str(cluster.file(of)), *change]
-    done = subprocess.run(line, capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(line, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout.splitlines()
 
@@ -43,26 +49,59 @@ def members(cluster: Nodes, of: int) -> list[str]:
     return found
 
 
-def test_a_cluster_grows_and_a_lost_disk_is_replaced(command: tuple[str, ...], tmp_path: Path) -> None:
-    with nodes(command, tmp_path, size=5, founders=3) as cluster:
+def lose_disk(cluster: Nodes, of: int) -> None:
+    cluster.kill(of)
+    for file in cluster.folder.glob(f"node{of}.state*"):
+        file.unlink()
+
+
+def stays_out(cluster: Nodes, of: int) -> str:
+    return str(eventually(lambda: (cluster.status(of) or {}).get("failure"), "a node that stays out"))
+
+
+def documented(cluster: Nodes) -> list[list[str]]:
+    """What the docs say behind `members node.toml`, with the addresses that nodes have here."""
+    page = (ROOT / "docs" / "changing.md").read_text(encoding="utf-8")
+    lines = [line.split() for line in re.findall(r"^\$ production-members-election members node.toml(.*)$", page, re.M)]
+    return [[*words[:-1], cluster.addresses[int(words[-2][4:])]] if ":" in "".join(words) else words for words in lines]
+
+
+def test_the_commands_of_the_docs_change_members_and_no_certificate(command: tuple[str, ...], tmp_path: Path) -> None:
+    cluster = Nodes(command, tmp_path, size=5, founders=3)
+    for number in cluster.http:
+        with cluster.file(number).open("a") as file:
+            file.write("[tls]\n" + "".join(f'{what} = "{tmp_path}/{name}"\n' for what, name in FILES.items()))
+
+    def start(number: int) -> None:
+        line = (*command, "certificates", cluster.file(number), "--out", tmp_path)
+        subprocess.run(line, check=True, capture_output=True, timeout=120)
+        cluster.start(number)
+
+    add, replace, remove, listed = documented(cluster)
+    try:
+        for number in (1, 2, 3):
+            start(number)
+        made = {file: file.read_bytes() for file in tmp_path.glob("*.pem")}
         _, token = eventually(cluster.leader, "a leader")
-        cluster.start(4)
-        assert ask(cluster, 1, "add", "node4", cluster.addresses[4])[0] == "node4 is a member"
-        four = ["node1", "node2", "node3", "node4"]
-        assert members(cluster, 4) == four
-        eventually(lambda: members(cluster, 2) == four or None, "a member that has heard of it")
-        cluster.kill(2)
-        for file in tmp_path.glob("node2.state*"):
-            file.unlink()
+        eventually(lambda: cluster.status(1), "a node that answers")
+        start(4)
+        assert ask(cluster, 1, *add)[0] == "node4 is to join: the members will be node1, node2, node3, node4"
+        eventually(lambda: "node4" in members(cluster, 2) or None, "a member that has heard of it")
+        lose_disk(cluster, 2)
         cluster.start(2)
-        eventually(lambda: (cluster.status(2) or {}).get("failure"), "a node that knows that its disk was emptied")
-        cluster.start(5)
-        said = ask(cluster, 3, "replace", "node2", "node5", cluster.addresses[5])
-        assert said[:2] == ["node5 is a member", "node2 is a member no more: stop it, if it still runs"]
-        assert members(cluster, 5) == ["node1", "node3", "node4", "node5"]
-        cluster.kill(1)
-        cluster.kill(2)
+        assert "`members replace node2`" in stays_out(cluster, 2)
+        start(5)
+        assert "node2 is a member no more: stop it, if it still runs" in ask(cluster, 3, *replace)
+        ask(cluster, 1, *remove)
+        eventually(lambda: members(cluster, 5) == ["node1", "node4", "node5"] or None, "a member that has heard of it")
+        assert [line.split()[0] for line in ask(cluster, 5, *listed)] == ["node1", "node4", "node5"]
+        for number in (1, 2, 3):
+            cluster.kill(number)
         eventually(lambda: cluster.leader(token - 1), "a leader of those who are left")
+        assert made == {file: file.read_bytes() for file in made}
+    finally:
+        for number in tuple(cluster.running):
+            cluster.kill(number)
     traces = sorted(map(str, tmp_path.glob("*.ndjson")))
     found = subprocess.run(
         [sys.executable, "-m", "oneleader", "validate-trace", str(SPEC), *traces, "--json"],
@@ -83,6 +122,9 @@ def test_what_cannot_be_done_is_said(command: tuple[str, ...], tmp_path: Path) -
             (("add", "node4", "nowhere"), "nowhere"),
             (("add", "node4", cluster.addresses[1]), "node1 is at"),
             (("add", "storage1", "127.0.0.1:1"), "is no node"),
+            (("add", "node1000", "127.0.0.1:1"), "there are 999"),
+            (("replace", "node9", "node4", "127.0.0.1:1"), "node9 is no member"),
+            (("replace", "node1", "node4", cluster.addresses[1]), "stop it, and ask another"),
         ):
             line = [*command, "members", str(cluster.file(1)), *change]
             done = subprocess.run(line, capture_output=True, text=True, timeout=60, check=False)
@@ -90,3 +132,87 @@ def test_what_cannot_be_done_is_said(command: tuple[str, ...], tmp_path: Path) -
     line = [*command, "members", str(cluster.file(1))]
     done = subprocess.run(line, capture_output=True, text=True, timeout=60, check=False)
     assert (done.returncode, "no node of this host answers" in done.stderr) == (2, True)
+
+
+def test_a_newcomer_is_no_member_before_it_has_caught_up(command: tuple[str, ...], tmp_path: Path) -> None:
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        asked, _ = eventually(cluster.leader, "a leader")
+        line = [*command, "members", str(cluster.file(asked)), "add", "node4", cluster.addresses[4]]
+        with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as waiting:
+            assert waiting.stdout is not None
+            said = [waiting.stdout.readline() for _ in range(2)]
+            waiting.send_signal(signal.SIGINT)
+            assert (waiting.wait(60), "node4 has to run before it is a member" in said[1]) == (130, True)
+        assert members(cluster, asked) == ["node1", "node2", "node3"]
+        cluster.start(4)
+        eventually(lambda: cluster.status(4), "a node that answers")
+        assert "node4 is a member" in ask(cluster, 4, "add", "node4")
+
+
+def test_a_member_is_removed_of_which_no_address_is_left(command: tuple[str, ...], tmp_path: Path) -> None:
+    """As where its address was given to a newcomer, and then all were restarted."""
+    with nodes(command, tmp_path, size=5, founders=3) as cluster:
+        eventually(lambda: cluster.status(1), "a node that answers")
+        cluster.start(4)
+        ask(cluster, 1, "add", "node4", cluster.addresses[4])
+        lose_disk(cluster, 4)
+        change = ("replace", "node4", "node5", cluster.addresses[4])
+        with subprocess.Popen([*command, "members", str(cluster.file(1)), *change], stdout=subprocess.PIPE) as waiting:
+            for number in (1, 2, 3):
+                eventually(lambda n=number: "node5" in (cluster.status(n) or {})["connected"] or None, "its address")
+            waiting.kill()
+        cluster.stop()
+        for number in (1, 2, 3):
+            cluster.start(number)
+        asked, _ = eventually(cluster.leader, "a leader")
+        assert "node4 is a member no more: stop it, if it still runs" in ask(cluster, asked, "remove", "node4")
+
+
+def test_who_was_away_while_all_whom_it_knew_have_gone_finds_the_others(
+    command: tuple[str, ...], tmp_path: Path
+) -> None:
+    with nodes(command, tmp_path, size=6, founders=3) as cluster:
+        eventually(lambda: cluster.status(2), "a node that answers")
+        cluster.kill(1)
+        for number in (4, 5, 6):
+            cluster.start(number)
+            ask(cluster, 2, "add", f"node{number}", cluster.addresses[number])
+        for number in (2, 3):
+            ask(cluster, 4, "remove", f"node{number}")
+            cluster.kill(number)
+        cluster.start(1)
+        eventually(lambda: cluster.status(1), "a node that answers")
+        eventually(lambda: members(cluster, 1) == ["node1", "node4", "node5", "node6"] or None, "the members of today")
+
+
+def test_an_older_copy_of_a_state_stays_out(tmp_path: Path) -> None:
+    with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
+        state, copies, token = tmp_path / "node1.state", list[bytes](), -1
+        for _ in range(2):
+            _, token = eventually(lambda above=token: cluster.leader(above), "a leader")
+            for number in (1, 2, 3):
+                eventually(lambda n=number: (cluster.status(n) or {}).get("leader"), "a node that follows")
+            assert cluster.stop() == [0, 0, 0]
+            copies.append(state.read_bytes())
+            if len(copies) == 2:
+                state.write_bytes(copies[0])
+            for number in (1, 2, 3):
+                cluster.start(number)
+        assert "this is an older copy" in stays_out(cluster, 1)
+        eventually(lambda: cluster.leader(token), "a leader of the others")
+        cluster.kill(1)
+        state.write_bytes(copies[1])
+        cluster.start(1)
+        eventually(lambda: (cluster.status(1) or {}).get("leader"), "a node that takes part again")
+        assert (cluster.status(1) or {})["failure"] is None
+
+
+def test_each_command_that_the_text_of_the_docs_names_does_what_is_said(tmp_path: Path) -> None:
+    page = (ROOT / "docs" / "changing.md").read_text(encoding="utf-8")
+    named = re.findall(r"`oneleader ((?:bundle|upgrade) [^`]+)`", page)
+    assert len(named) >= 4
+    for line in named:
+        words = [sys.executable, "-m", "oneleader", *shlex.split(line)]
+        done = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, timeout=3600, check=False)
+        assert done.returncode == (1 if line.startswith("upgrade prevote") else 0), (line, done.stdout, done.stderr)
+    assert len(list((tmp_path / "dist").glob("*.whl"))) == 3

@@ -337,3 +337,12 @@ def test_nodes_of_a_new_cluster_are_new_though_one_is_down_at_first() -> None:
     world.cluster.kill(other)
     world.again(first)
     world.leader(above=max(world.cluster.led))  # with the vote of the third
+
+
+def test_where_members_change_births_are_known_of_those_who_are_no_peers_yet() -> None:
+    later = Name("node", 7)
+    for founders, known in ((None, {}), ("members", {later: 77})):
+        process = replace(PROCESS, founders=founders)
+        met = Acquaintance(MemoryStorage(newborn()), ONE, ALL - {ONE}, process, "state", lambda _: None, pytest.fail)  # type: ignore[arg-type]
+        met.noted(TWO, note(22, (later, 77)))
+        assert met.known == known

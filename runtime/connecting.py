@@ -1,0 +1,69 @@
+"""The transport that a node's settings ask for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from oneleader.runtime.acquaintance import Acquaintance
+from oneleader.runtime.config import Settings
+from oneleader.runtime.inheriting import beside_of
+from oneleader.runtime.process import Name, Process
+from oneleader.runtime.transport import Broken, Noted, Received, Transport
+from oneleader.runtime.transport.cluster import Cluster
+from oneleader.runtime.transport.tcp import TcpTransport
+from oneleader.runtime.transport.tls import TlsFiles
+
+
+def tls_files(settings: Settings) -> TlsFiles | None:
+    """None for a node without TLS."""
+    tls = settings.config.tls
+    if tls is None:
+        return None
+    certificate, key = (None if path is None else Path(path) for path in (tls.certificate, tls.key))
+    return TlsFiles(certificate, key, Path(tls.authority))
+
+
+def to_peers(settings: Settings, transport: Transport) -> Callable[[Name, bytes], None]:
+    """Sends to those who are there; what goes to a kind of process that was left out goes nowhere."""
+
+    def send(to: Name, payload: bytes) -> None:
+        if to in settings.peers:
+            transport.send(to, payload)
+
+    return send
+
+
+def over_tcp(
+    settings: Settings,
+    process: Process[Any, Any],
+    received: Received,
+    broken: Broken,
+    noted: Noted,
+    random: Random,
+    met: Acquaintance,
+    greetings: Callable[[], tuple[bytes, ...]],
+    strangers: Callable[[], frozenset[Name]],
+) -> TcpTransport:
+    """Raises BadTlsFiles."""
+    config, me = settings.config, settings.me
+    peers = {name: address for name, address in settings.addresses.items() if name != me}
+    beside, understood = beside_of(process)
+    cluster = Cluster(
+        config.cluster, process.protocol, process.spec, me, settings.listen, peers, beside, understood, settings.cluster
+    )
+    files = tls_files(settings)
+    return TcpTransport(
+        replace(cluster, strangers=strangers),
+        received,
+        broken,
+        random,
+        tls=files,
+        insecure=config.insecure,
+        noted=noted,
+        met=met,
+        greetings=greetings,
+    )
