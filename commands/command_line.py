@@ -25,6 +25,7 @@ COMMANDS: Mapping[str, type] = {
     "bmc": checking.BmcOptions,
     "mutate": checking.MutateOptions,
     "diff": checking.DiffOptions,
+    "refines": checking.RefinesOptions,
     "upgrade": checking.UpgradeOptions,
     "replay": checking.ReplayOptions,
     "explore": checking.ExploreOptions,

@@ -76,6 +76,10 @@ def in_item(item: syntax.Item, names: Names) -> Iterator[Spot]:
         case syntax.WritesItem(kind, variable, _):
             yield from _kinds(kind)
             yield asking(variable, Sort.VARIABLE, owner=_kind(kind, names))
+        case syntax.RefinesItem(_, seen, _):
+            for one in seen:
+                yield from _kinds(one.kind)
+                yield from in_expression(one.value, outermost(_kind(one.kind, names)), names)
         case syntax.PropertyItem(_, name, _, kind, body, then, span, quorum, without):
             yield declaring(name, Sort.PROPERTY, span)
             yield from _kinds(kind, quorum.kind if quorum is not None else None)

@@ -65,6 +65,7 @@ def _part(item: syntax.Item, reading: Reading) -> Part | None:
             return Part(word, Sort.PROPERTY, span, Span(span.line, span.column, span.line, span.column + len(word)))
         case (
             syntax.DescriptionItem()
+            | syntax.RefinesItem()
             | syntax.NetworkItem()
             | syntax.FaultsItem()
             | syntax.FairnessItem()

@@ -16,6 +16,7 @@ WORDS: Mapping[str, str] = {
     "procedure": "Statements with a name.",
     "define": "An expression with a name.",
     "leader": "Who leads, and with which token, while the condition holds.",
+    "refines": "Each step of this spec is a step of that smaller one, or none: `oneleader refines` proves it.",
     "writes": "These processes take writes with tokens, and keep the last token in this variable.",
     "safety": "Must be true in every reachable state.",
     "invariant": "Must be true in every reachable state, and is meant to be inductive: what a proof builds on.",

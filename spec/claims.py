@@ -28,6 +28,8 @@ from oneleader.spec.protocol import (
     Property,
     PropertyKind,
     Read,
+    Refines,
+    Seen,
     Self,
 )
 from oneleader.spec.settings import fault_named
@@ -111,6 +113,19 @@ def writes_of(item: syntax.WritesItem, names: Names) -> Property:
     follows = Compare(Comparison.GREATER_EQUAL, Next(newest, of, item.span), newest, item.span)
     says = "no write with an older token lands after one with a newer token"
     return Property(PropertyKind.STEP, WRITES_FOLLOW_TOKENS, says, kind, follows, None, item.span)
+
+
+def refines_of(item: syntax.RefinesItem, names: Names) -> Refines:
+    """Whether the core has such variables is seen when the two are held against each other."""
+    seen: dict[tuple[str, str], Seen] = {}
+    for one in item.seen:
+        kind, name = names.kind_at(one.kind, one.variable.span, "variable"), one.variable.text
+        if (kind, name) in seen:
+            raise names.report("E0209", f"`{name}` stands here a second time", one.variable.span, "expected once")
+        own = next((variable.type for variable in names.kinds[kind].variables if variable.name == name), None)
+        seen[kind, name] = Seen(kind, name, typed(one.value, Place(kind, {}), names, own))
+        settled(names)
+    return Refines(item.core.text, tuple(seen.values()))
 
 
 def property_of(item: syntax.PropertyItem, names: Names) -> Property:

@@ -117,6 +117,7 @@ def _item(item: syntax.Item, described: bool) -> Iterator[_Spot]:
             | syntax.DefinitionItem()
             | syntax.LeaderItem()
             | syntax.WritesItem()
+            | syntax.RefinesItem()
             | syntax.PropertyItem()
             | syntax.NetworkItem()
             | syntax.FaultsItem()

@@ -34,7 +34,7 @@ def _words(words: tuple[str, ...]) -> str:
 
 NAMED = (
     *("protocol", "type", "process", "action", "input", "procedure", "define", "check"),
-    *("safety", "invariant", "step", "reachable", "recovers", "stays", "leads_to"),
+    *("safety", "invariant", "step", "reachable", "recovers", "stays", "leads_to", "refines"),
 )
 VALUES = ("exists", "forall", "then")
 CONTROL = tuple(w for w in STATEMENT_WORDS if w not in ("send", "broadcast", "reset", "stop"))

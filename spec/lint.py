@@ -224,7 +224,7 @@ def _unused(protocol: Protocol) -> Iterator[Diagnostic]:
         if procedure.name not in called:
             yield Diagnostic("W0606", f"nothing calls `{procedure.name}`", procedure.span, "never used")
     whole = (protocol.handlers, protocol.procedures, protocol.properties, protocol.leader or (), protocol.definitions)
-    applied = {part.definition for part in nodes(whole) if isinstance(part, Apply)}
+    applied = {part.definition for part in nodes((whole, protocol.refines or ())) if isinstance(part, Apply)}
     # A definition whose value has several parts is one for each of them, with one span.
     used = {definition.span for definition in protocol.definitions if definition.name in applied}
     unused = {

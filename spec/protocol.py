@@ -723,6 +723,23 @@ class Property:
 
 
 @dataclass(frozen=True, slots=True)
+class Seen:
+    """What a variable of a core is, by the variables of one process of a kind."""
+
+    kind: str
+    variable: str
+    value: Expression
+
+
+@dataclass(frozen=True, slots=True)
+class Refines:
+    """The name of a smaller spec whose steps these are. Of its variables, all but those `seen` go by their names."""
+
+    core: str
+    seen: tuple[Seen, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Network:
     loss: bool
     duplication: bool
@@ -910,6 +927,7 @@ class Protocol:
     """None for a protocol as it is written; see `spec.clocks`."""
     written: Protocol | None = field(default=None, compare=False, repr=False)
     """Of a protocol with clocks: the one that it was made from."""
+    refines: Refines | None = None
 
     @property
     def timed(self) -> bool:

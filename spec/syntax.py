@@ -513,6 +513,25 @@ class LeaderItem:
 
 
 @dataclass(frozen=True, slots=True)
+class SeenPart:
+    """`role = follower`: what a variable of the core is."""
+
+    variable: Word
+    kind: Word | None
+    value: Expression
+    span: Span
+
+
+@dataclass(frozen=True, slots=True)
+class RefinesItem:
+    """`refines members, role = follower`."""
+
+    core: Word
+    seen: tuple[SeenPart, ...]
+    span: Span
+
+
+@dataclass(frozen=True, slots=True)
 class WritesItem:
     """`writes at storage with token newest`."""
 
@@ -654,6 +673,7 @@ Item = (
     | DefinitionItem
     | LeaderItem
     | WritesItem
+    | RefinesItem
     | PropertyItem
     | NetworkItem
     | FaultsItem

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 ITEM_WORDS = (
     *("protocol", "type", "process", "message", "on", "action", "input", "procedure", "define", "leader", "safety"),
     *("invariant", "step", "reachable", "recovers", "stays", "leads_to", "network", "faults", "fairness"),
-    *("check", "timed", "writes"),
+    *("check", "timed", "writes", "refines"),
 )
 """What an item begins with."""
 

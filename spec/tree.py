@@ -232,6 +232,12 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         variable = next(c for c in children if isinstance(c, Word))
         return syntax.WritesItem(_part(children, "at", None), variable, self._span(meta))
 
+    def seen(self, meta: Meta, children: list[Any]) -> syntax.SeenPart:
+        return syntax.SeenPart(children[0], _part(children, "at", None), children[-1], self._span(meta))
+
+    def refines(self, meta: Meta, children: list[Any]) -> syntax.RefinesItem:
+        return syntax.RefinesItem(children[0], tuple(children[1:]), self._span(meta))
+
     def without(self, _: Meta, children: list[Any]) -> Part:
         """The faults, each as one word, however many words the spec writes it with."""
         words: list[Word] = []

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from oneleader.spec import syntax
-from oneleader.spec.claims import leader_of, property_of, writes_of
+from oneleader.spec.claims import leader_of, property_of, refines_of, writes_of
 from oneleader.spec.clock_limits import Untimed
 from oneleader.spec.clocks import AGE, hidden_variables, with_clocks
 from oneleader.spec.compound import CompoundType, Shape, flat, part_name, parts_of
@@ -89,6 +89,8 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
     properties = tuple(_gather(file, syntax.PropertyItem, property_of, names))
     properties += tuple(_gather(file, syntax.WritesItem, writes_of, names))
     _only_one(file, syntax.WritesItem, "writes", names)
+    cores = _gather(file, syntax.RefinesItem, refines_of, names)
+    _only_one(file, syntax.RefinesItem, "refines", names)
     _distinct([(p.name, p.span) for p in properties], "property", names)
     protocol = Protocol(
         name=name,
@@ -108,6 +110,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
         timing=timing_of(file, names),
         points=tuple(names.points),
         fairness=fairness_of(file, names, handlers),
+        refines=cores[0] if cores else None,
     )
     if not names.problems:
         names.problems.extend(problems_of_structure(protocol))

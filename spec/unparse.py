@@ -260,6 +260,9 @@ def head(tree: syntax.Item, described: bool) -> Document:
             return _leader(tree)
         case syntax.WritesItem(kind, variable, _):
             return f"writes{_at(kind)} with token {variable}"
+        case syntax.RefinesItem(core, seen, _):
+            each = ((",", Break(), f"{one.variable}{_at(one.kind)} = ", _hanging(one.value)) for one in seen)
+            return Group((f"refines {core}", Indent(tuple(each))))
         case syntax.PropertyItem(keyword, name, text, kind, body, then, _, quorum, without, within):
             said = f' "{text}"' if described else ""
             whole = expression(body)

@@ -21,6 +21,7 @@ from oneleader.commands.options.shared import (
     a_spec,
     declared_checks,
     json_of,
+    specs,
     telling,
 )
 
@@ -349,6 +350,29 @@ class DiffOptions:
     ] = None
     as_json: Annotated[bool, json_of("diff")] = False
     progress: Annotated[bool | None, telling("how far the search is")] = None
+
+
+@dataclass(frozen=True)
+class RefinesOptions:
+    """Prove that each step of a spec is a step of a smaller one, its core, or none: what is proved there holds of both.
+
+    Exit status: 0 proved, 1 a run takes another step, 2 bad input, 3 unknown.
+
+    Examples:
+      oneleader refines production_members
+      oneleader refines my.elect --core core.elect --sizes 3,7
+    """
+
+    spec: Spec
+    core: Annotated[
+        Path | None, Option("The smaller spec.", metavar="SPEC", shown="what the spec `refines`", complete=specs)
+    ] = None
+    sizes: Annotated[str, Option("For how many processes of each kind.", metavar="SIZES")] = "3,4,5"
+    seconds: Annotated[
+        float, Option("At most this many seconds for each question to the solver.", ("--time",), metavar="SECONDS")
+    ] = 60.0
+    as_json: Annotated[bool, json_of("refines")] = False
+    progress: Annotated[bool | None, telling("how far it is")] = None
 
 
 @dataclass(frozen=True)

@@ -104,6 +104,7 @@ def slips(file: syntax.File, written: Written) -> Iterator[Slip]:
                 | syntax.RecordItem()
                 | syntax.MessageItem()
                 | syntax.WritesItem()
+                | syntax.RefinesItem()
                 | syntax.PropertyItem()
                 | syntax.NetworkItem()
                 | syntax.FaultsItem()

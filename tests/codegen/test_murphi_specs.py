@@ -44,13 +44,13 @@ def test_broken_specs_as_short_as_promised(name: str) -> None:
     assert (result.violated, result.length) == (promised(name).violated, promised(name).length), result.message
 
 
-WITHOUT = SHIPPED / "members.elect"
-"""Its messages carry sets, which a scalarset does not allow."""
+WITHOUT = (SHIPPED / "members.elect", SHIPPED / "production_members.elect")
+"""Their messages carry sets, which a scalarset does not allow."""
 
 
 # Of the specs with time, the others take Rumur too long.
 @pytest.mark.parametrize(
-    "path", [*(path for path in UNTIMED if path != WITHOUT), SHIPPED / "lease.elect"], ids=lambda path: path.stem
+    "path", [*(path for path in UNTIMED if path not in WITHOUT), SHIPPED / "lease.elect"], ids=lambda path: path.stem
 )
 def test_shipped_specs_hold(path: Path) -> None:
     protocol, _ = load(path)

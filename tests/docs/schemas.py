@@ -15,6 +15,7 @@ from oneleader.modelcheck.differences.as_json import DifferenceFile
 from oneleader.modelcheck.mutations.as_json import MutatedFile
 from oneleader.modelcheck.proof.bounded.report import BoundedFile
 from oneleader.modelcheck.proof.verdict_json import ProofFile, RecheckFile
+from oneleader.modelcheck.refinement.as_json import RefinesFile
 from oneleader.modelcheck.show import verdict_json
 from oneleader.modelcheck.upgrades.as_json import UpgradeFile
 from oneleader.simulation.as_json import SimulatedFile
@@ -41,6 +42,7 @@ DOCUMENTS = {
     "mutate": Document("What oneleader says of mistakes planted in a spec", MutatedFile),
     "diff": Document("What oneleader says of two specs", DifferenceFile),
     "upgrade": Document("Whether a running cluster can change to another spec", UpgradeFile),
+    "refines": Document("Whether each step of a spec is a step of a core", RefinesFile),
     "lease": Document("What oneleader says of the durations of an elector", LeaseFile),
     "try": Document("What a program did before a server that misbehaves", TriedFile),
     "tune": Document("What oneleader says of timeouts", TunedFile),

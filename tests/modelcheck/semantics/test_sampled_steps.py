@@ -12,6 +12,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import attempts, initial, leads, process_state
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sampled
 from oneleader.spec.clocks import without_time
+from oneleader.spec.founders import told
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
 from tests.paths import ROOT
@@ -64,10 +65,12 @@ def expected(model: Model) -> set[int]:
 
 @pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_few_states_are_enough_for_every_handler_and_branch(path: Path) -> None:
-    model = model_at(path)
-    found = sampled(model, 1000, 175)
-    assert found.taken >= expected(model)
-    assert found.states <= 175
+    """In the smallest model of a check; where members change, its rows take them together."""
+    protocol = without_time(load(path)[0])
+    models = models_of(protocol, protocol.checks[0], Options()) if told(protocol) else [model_at(path)]
+    found = [sampled(model, 1000, 175) for model in models]
+    assert {point for one in found for point in one.taken} >= expected(models[0])
+    assert all(one.states <= 175 for one in found)
 
 
 @pytest.mark.parametrize("name", ["raft", "lock_service", "ring"])

@@ -1,0 +1,55 @@
+"""`oneleader refines`."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+from click.exceptions import Exit
+
+from oneleader.commands.console import existing, fail, printing, read, show_report
+from oneleader.commands.options.checking import RefinesOptions
+from oneleader.commands.progress import progress_line
+from oneleader.modelcheck.proof.encode.setting import Unprovable
+from oneleader.modelcheck.refinement.as_json import refinement_to_json
+from oneleader.modelcheck.refinement.as_text import report
+from oneleader.modelcheck.refinement.pair import NoPair, paired
+from oneleader.modelcheck.refinement.verdict import refines
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.spec.protocol import Protocol
+
+LARGEST = 15
+
+
+def run(request: RefinesOptions) -> None:
+    """Ends with status 1 where a run takes a step that is none of the core, with 3 where that is not known."""
+    if not request.seconds > 0:
+        fail("--time: expected more than 0 seconds")
+    words = request.sizes.replace(",", " ").split()
+    if not words or not all(word in map(str, range(1, LARGEST + 1)) for word in words):
+        fail(f"--sizes: expected numbers from 1 to {LARGEST}, as in 3,4,5")
+    full = read(request.spec)
+    core = read(request.core or _named(request.spec, full))
+    try:
+        with progress_line(request.progress) as told:
+            found = refines(paired(full, core), sorted(set(map(int, words))), request.seconds, told)
+    except NoPair as problem:
+        fail(f"{full.name} cannot be seen as {core.name}: " + "\n  and ".join(problem.reasons))
+    except Unprovable as problem:
+        print(f"oneleader: proofs do not cover {problem.reason}", file=sys.stderr)
+        raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
+    with printing():
+        if request.as_json:
+            print(json.dumps(refinement_to_json(found), indent=2))
+        else:
+            show_report(report(found))
+    raise Exit(EXIT_STATUS[found.answer])
+
+
+def _named(spec: Path, full: Protocol) -> Path:
+    """The core that a spec names: the file beside it, or else a shipped one."""
+    if full.refines is None:
+        fail(f"{spec} names no core: write `refines NAME` in it, or say --core SPEC")
+    beside = existing(spec).with_name(f"{full.refines.core}.elect")
+    return beside if beside.is_file() else Path(full.refines.core)

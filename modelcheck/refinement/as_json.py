@@ -1,0 +1,46 @@
+"""Whether a spec refines a core, as JSON; `docs/refines.schema.json` says what stands in it."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from oneleader.modelcheck.refinement.as_text import strayed
+from oneleader.modelcheck.refinement.pair import carried
+from oneleader.modelcheck.refinement.verdict import Refinement
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.show.json_parts import Part, Positive, SpecPart, one_of, plain, said, spec_part
+
+ANSWERS = {Answer.HOLDS: "proved", Answer.VIOLATED: "violated", Answer.UNKNOWN: "unknown"}
+
+
+class RefinesFile(Part):
+    """Whether each step of a spec is a step of a core, or none."""
+
+    spec: SpecPart
+    core: SpecPart
+    answer: Annotated[str, one_of(*ANSWERS.values())]
+    exit_status: Annotated[int, one_of(0, 1, 3)]
+    proved: Annotated[list[Positive], said("For how many processes of each kind it is proved, without bounds.")]
+    invariants: Annotated[list[str], said("Of the spec's own, which were shown with it and used.")]
+    follow: Annotated[list[str], said("Properties that hold of the spec where they do of the core, at these sizes.")]
+    left: Annotated[dict[str, str], said("The core's other properties, each with why nothing follows.")]
+    step: Annotated[list[str], said("A step that is none of the core, in words; else empty.")]
+
+
+def refinement_to_json(found: Refinement) -> dict[str, Any]:
+    """Plain values, ready for `json.dumps`."""
+    follow, left = carried(found.pair)
+    stray = found.sizes[-1].stray
+    return plain(
+        RefinesFile(
+            spec=spec_part(found.pair.full),
+            core=spec_part(found.pair.core),
+            answer=ANSWERS[found.answer],
+            exit_status=EXIT_STATUS[found.answer],
+            proved=list(found.proved),
+            invariants=list(dict.fromkeys(name for one in found.sizes for name in one.invariants)),
+            follow=list(follow) if found.proved else [],
+            left=left,
+            step=[] if stray is None else list(strayed(stray)),
+        )
+    )

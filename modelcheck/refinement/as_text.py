@@ -1,0 +1,116 @@
+"""Whether a spec refines a core, in words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import assert_never
+
+from oneleader.modelcheck.refinement.by_reference import Stray, around
+from oneleader.modelcheck.refinement.pair import Pair, carried
+from oneleader.modelcheck.refinement.verdict import SEARCHED, Refinement
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
+from oneleader.modelcheck.semantics.reference import Handled, crashed
+from oneleader.modelcheck.show.changes import describe_changes
+from oneleader.modelcheck.show.trace_scenes import describe_sends, describe_step
+from oneleader.modelcheck.traces.trace import Shown, Trace
+from oneleader.spec.show import show_value
+
+
+def report(found: Refinement) -> Iterator[str | Trace]:
+    """A run with a step that is none of the core, to be drawn; the answer, and what follows from it."""
+    pair, last = found.pair, found.sizes[-1]
+    full, core = pair.full.name, pair.core.name
+    if last.stray is not None and last.stray.run is not None:
+        yield replace(last.stray.run, shows=Shown(f"the last step is no step of {core}", ""))
+        yield ""
+    match found.answer:
+        case Answer.HOLDS:
+            yield f"{full} refines {core}: proved for {_sizes(pair, found.proved)}"
+            yield from (f"  {line}" for line in _covered(found))
+            return
+        case Answer.VIOLATED:
+            yield f"{full} does not refine {core}, with {_sizes(pair, (last.size,))}"
+        case Answer.UNKNOWN:
+            yield f"whether {full} refines {core} is unknown, with {_sizes(pair, (last.size,))}"
+        case _:
+            assert_never(found.answer)
+    if last.stray is None:
+        yield "  the solver has not answered in time; give it more with --time"
+    else:
+        yield from (f"  {line}" for line in strayed(last.stray))
+        if not found.is_reached:
+            yield f"  no run within {SEARCHED:,} states takes such a step. If none leads to this state, say why:"
+            yield "  an `invariant` of a process's own variables is used, where each of its steps keeps it"
+    if found.proved:
+        yield f"  it is proved for {_sizes(pair, found.proved)}"
+
+
+def _sizes(pair: Pair, sizes: Iterable[int]) -> str:
+    *some, last = map(str, sizes)
+    numbers = f"{', '.join(some)} and {last}" if some else last
+    kinds = pair.full.kinds
+    return f"{numbers} {kinds[0].name}{'s' * (numbers != '1')}" if len(kinds) == 1 else f"{numbers} of each kind"
+
+
+def _covered(found: Refinement) -> Iterator[str]:
+    pair = found.pair
+    full, core = pair.full.name, pair.core.name
+    yield f"each step of {full} is a step of {core}, or none: with no bound on numbers, steps or messages"
+    if invariants := dict.fromkeys(name for one in found.sizes for name in one.invariants):
+        yield f"shown with it, and used: {', '.join(invariants)}"
+    if unknown := [one.name for one in pair.full.messages if not pair.knows(one.name)]:
+        yield f"{core} does not see {', '.join(unknown)}"
+    follow, left = carried(pair)
+    yield f"where they are proved of {core} for such a size, these hold of {full}, as {core} sees it:"
+    yield f"  {', '.join(follow)}"
+    for why in dict.fromkeys(left.values()):
+        yield f"nothing follows for {', '.join(name for name in left if left[name] == why)}: {why}"
+
+
+def strayed(stray: Stray) -> Iterator[str]:
+    """The step, what the core sees of it, and what that could have done."""
+    both, name, done = stray.both, stray.name, stray.done
+    full, core = both.full, both.core
+    before = stray.before
+    if stray.step is None:
+        before = crashed(full, full.kinds[name.kind], before, disk=True, up=True)
+    seen = both.seen(name, before)
+    yield f"{name} has {_state(full, name, before)}"
+    step = f"{name} starts for the first time" if stray.step is None else describe_step(full, stray.step)
+    yield f"{step}: {_result(full, name, before, done)}"
+    after = None if done.process is None else both.seen(name, done.process)
+    sent = tuple(one for one in done.sent if both.pair.knows(one.message))
+    yield f"as {core.protocol.name} sees it: {_result(core, name, seen, done._replace(process=after, sent=sent))}"
+    options = both.options(name, stray.before, stray.step)
+    if done.process is not None and any(one.process == after and set(sent) <= set(one.sent) for _, one in options):
+        own, other = (
+            "not lead" if one is None else f"lead with token {one}" for one in both.tokens(name, done.process)
+        )
+        yield f"then it would {own}, and in {core.protocol.name} it would {other}"
+    elif stray.step is None:
+        first = options[0][1].process
+        yield f"in {core.protocol.name} it " + (
+            "fails" if first is None else f"begins with {_state(core, name, first)}"
+        )
+        yield from (f"  {line}" for line in describe_sends(core, options[0][1].sent))
+    else:
+        able = [(step, one) for step, one in options if step is not None and (one.process != seen or one.sent)]
+        yield f"{core.protocol.name} could have done nothing" + (", or:" if able else " else")
+        yield from (f"  {describe_step(core, step)}: {_result(core, name, seen, one)}" for step, one in able)
+
+
+def _state(model: Model, name: Name, process: ProcessState) -> str:
+    kind = model.kinds[name.kind]
+    values = zip(kind.variables, process.values, strict=True)
+    armed = (f"{timer.name} armed" for timer, is_armed in zip(kind.timers, process.armed, strict=True) if is_armed)
+    parts = [*(f"{one.name} {show_value(value, one.type)}" for one, value in values), *armed]
+    return (", ".join(parts) or "no variables") + ("" if process.up else ", and is down")
+
+
+def _result(model: Model, name: Name, before: ProcessState, done: Handled) -> str:
+    if done.process is None:
+        return "it fails" + (f": {done.failure.reason}" if done.failure is not None else "")
+    changes = describe_changes(model, around(model, name, before), around(model, name, done.process))
+    return ", ".join((*changes, *describe_sends(model, done.sent))) or "it changes nothing"

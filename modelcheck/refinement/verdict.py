@@ -1,0 +1,52 @@
+"""Whether a spec refines a core, size after size."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+
+from oneleader.modelcheck.refinement.by_reference import both_of, reached
+from oneleader.modelcheck.refinement.pair import Pair
+from oneleader.modelcheck.refinement.solved import AtSize, at_size
+from oneleader.modelcheck.search.verdict import Answer
+
+SEARCHED = 3000
+"""So many states are searched for a run with a step that is none of the core."""
+
+
+@dataclass(frozen=True)
+class Refinement:
+    """The sizes that were looked at, up to the first at which it is not proved. `is_reached` says whether a run takes
+    the step that is none of the core."""
+
+    pair: Pair
+    sizes: tuple[AtSize, ...]
+    is_reached: bool = False
+
+    @property
+    def proved(self) -> tuple[int, ...]:
+        return tuple(one.size for one in self.sizes if one.stray is None and not one.undecided)
+
+    @property
+    def answer(self) -> Answer:
+        if len(self.proved) == len(self.sizes):
+            return Answer.HOLDS
+        return Answer.VIOLATED if self.is_reached else Answer.UNKNOWN
+
+
+def refines(
+    pair: Pair, sizes: Iterable[int], seconds: float, told: Callable[[str], None] = lambda _: None
+) -> Refinement:
+    """With so many seconds for each question to the solver. Raises Unprovable."""
+    found: list[AtSize] = []
+    for size in sizes:
+        told(f"{size} of each kind")
+        last = at_size(pair, size, seconds)
+        if last.stray is not None:
+            told("a step is none of the core; looking for a run that takes one")
+            stray = reached(both_of(pair, size), SEARCHED)
+            return Refinement(pair, (*found, replace(last, stray=stray or last.stray)), stray is not None)
+        found.append(last)
+        if last.undecided:
+            break
+    return Refinement(pair, tuple(found))

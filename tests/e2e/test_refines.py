@@ -1,0 +1,53 @@
+"""`oneleader refines` as a person runs it."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from jsonschema import validate
+
+from tests.modelcheck.refinement.test_verdict import CORE, FULL
+from tests.paths import ROOT
+
+pytestmark = pytest.mark.slow
+
+
+def run(folder: Path, full: str, *more: str) -> subprocess.CompletedProcess[str]:
+    for name, text in (("core", CORE), ("full", full)):
+        (folder / f"{name}.elect").write_text(text, encoding="utf-8")
+    line = [sys.executable, "-m", "oneleader", "refines", str(folder / "full.elect"), *more]
+    done = subprocess.run(line, capture_output=True, text=True, timeout=300, check=False)
+    assert "Traceback" not in done.stderr, done.stderr
+    return done
+
+
+def test_the_core_beside_a_spec_is_found(tmp_path: Path) -> None:
+    done = run(tmp_path, FULL, "--sizes", "2,3", "--json")
+    said = json.loads(done.stdout)
+    validate(said, json.loads((ROOT / "docs" / "refines.schema.json").read_text(encoding="utf-8")))
+    assert (done.returncode, said["answer"], said["proved"]) == (0, "proved", [2, 3])
+
+
+def test_a_run_with_another_step_is_drawn(tmp_path: Path) -> None:
+    done = run(tmp_path, FULL.replace("count + 1", "count + 2"), "--sizes", "2")
+    assert done.returncode == 1
+    assert "the last step is no step of core" in done.stdout
+    assert "full does not refine core, with 2 nodes" in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("full", "more", "why"),
+    [
+        (FULL, ("--sizes", "any"), "--sizes: expected numbers"),
+        (FULL.partition("refines")[0], (), "names no core"),
+        (FULL, ("--core", "ring"), "full cannot be seen as ring"),
+    ],
+    ids=range(3),
+)
+def test_bad_input_is_told(tmp_path: Path, full: str, more: tuple[str, ...], why: str) -> None:
+    done = run(tmp_path, full, *more)
+    assert (done.returncode, why in done.stderr) == (2, True), done.stderr

@@ -1,0 +1,209 @@
+"""What is proved to refine a core, and what must not be."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader.modelcheck.refinement.as_text import report
+from oneleader.modelcheck.refinement.pair import NoPair, carried, paired
+from oneleader.modelcheck.refinement.solved import at_size
+from oneleader.modelcheck.refinement.verdict import Refinement, refines
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.traces.trace import is_behaviour
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.shipped import shipped
+from tests.modelcheck.upgrades.specs import protocol
+
+CORE = """protocol core
+
+process node:
+    durable count: nat = 0
+    mode: idle | busy = idle
+
+message tick(count: nat)
+
+network: loss, duplication, reordering
+faults: restart
+
+action work if mode == idle:
+    mode := busy
+    count := count + 1
+    broadcast tick(count)
+
+on tick(c) from other if c > count:
+    count := c
+
+leader if mode == busy with token count
+
+safety counted: mode == busy implies count > 0
+safety sent: forall tick(c) from a to b: c <= a.count
+reachable works: exists n in node: n.mode == busy
+"""
+
+FULL = """protocol full
+
+process node:
+    durable count: nat = 0
+    mode: idle | ready | busy = idle
+    timer soon: 1 s
+
+message tick(count: nat)
+message hello()
+
+network: reliable
+faults: restart
+
+on start:
+    reset soon
+
+on timeout soon if mode == idle:
+    mode := ready
+    broadcast hello()
+
+on hello() from other if mode == ready and other != self:
+    mode := busy
+    count := count + 1
+    send tick(count) to other
+
+on tick(c) from other if c > count:
+    count := c
+
+leader if mode == busy with token count
+
+refines core, mode = (if mode == ready then idle else mode)
+"""
+
+
+def changed(text: str, before: str, after: str) -> str:
+    assert text.count(before) == 1, before
+    return text.replace(before, after)
+
+
+def asked(full: str, core: str = CORE) -> Refinement:
+    return refines(paired(protocol(full), protocol(core)), [2], 600)
+
+
+def words(found: Refinement) -> str:
+    return "\n".join(line for line in report(found) if isinstance(line, str))
+
+
+def test_it_says_what_follows_and_what_does_not() -> None:
+    found = asked(FULL)
+    assert found.answer is Answer.HOLDS
+    follow, left = carried(found.pair)
+    assert follow == ("failure", "one_leader_per_token", "token_never_goes_backwards", "counted")
+    assert set(left) == {"sent", "works"}
+    assert "full refines core: proved for 2 nodes" in words(found)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "said"),
+    [
+        ("count := count + 1", "count := count + 2", "count 0 -> 2"),
+        ("send tick(count)", "send tick(count + 1)", "tick(2)"),
+        ("broadcast hello()", "broadcast tick(count)", "tick(0)"),
+        ("durable count", "count", "restarts"),
+        ("count: nat = 0", "count: nat = 1", "in core it begins with count 0"),
+        ("faults: restart", "faults: restart, disk loss", "disk"),
+        (
+            "with token count",
+            "with token count + 1",
+            "it would lead with token 2, and in core it would lead with token 1",
+        ),
+        ("leader if mode == busy", "leader if mode != idle", "in core it would not lead"),
+        ("    count := c\n", "    assert c > 1\n    count := c\n", "it fails"),
+        (", mode = (if mode == ready then idle else mode)", "", "mode idle -> ready"),
+    ],
+)
+def test_a_run_with_another_step_is_shown(before: str, after: str, said: str) -> None:
+    found = asked(changed(FULL, before, after))
+    assert found.answer is Answer.VIOLATED
+    assert said in words(found)
+    stray = found.sizes[-1].stray
+    assert stray is not None
+    assert stray.step is None or (stray.run is not None and is_behaviour(stray.run))
+
+
+@pytest.mark.parametrize(
+    ("full", "core", "holds"),
+    [
+        ("restart up to 1", "restart up to 2", True),
+        ("restart up to 2", "restart up to 1", False),
+        ("restart", "restart up to 2", False),
+        ("crash", "restart", True),
+        ("crash", "crash", True),
+        ("restart", "crash", False),
+        ("restart", "none", False),
+    ],
+)
+def test_the_core_has_to_allow_for_each_fault(full: str, core: str, holds: bool) -> None:
+    specs = (protocol(changed(text, "faults: restart", f"faults: {own}")) for text, own in ((FULL, full), (CORE, core)))
+    assert (at_size(paired(*specs), 2, 600).stray is None) == holds
+
+
+def test_a_counted_fault_stands_for_nothing_else() -> None:
+    full = changed(FULL, "faults: restart", "faults: none") + "action rest:\n    mode := idle\n"
+    assert asked(full).answer is Answer.HOLDS
+    assert asked(full, changed(CORE, "faults: restart", "faults: restart up to 1")).answer is Answer.VIOLATED
+
+
+def test_an_invariant_is_used_where_each_step_keeps_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.modelcheck.refinement.verdict.SEARCHED", 20)
+    full = FULL + "action never if mode == busy and count == 0:\n    count := 7\n"
+    found = asked(full)
+    assert (found.answer, "never" in words(found)) == (Answer.UNKNOWN, True)
+    found = asked(full + "invariant counted: mode == busy implies count > 0\n")
+    assert (found.answer, found.sizes[0].invariants) == (Answer.HOLDS, ("counted",))
+    assert asked(full + "invariant untrue: mode != busy\n").answer is Answer.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("full", "core", "why"),
+    [
+        (FULL, CORE.replace("loss, duplication, reordering", "loss"), "the network of core"),
+        (FULL, CORE.replace("mode", "phase"), "say what `phase` is in full"),
+        (FULL.replace("core, mode", "core, phase"), CORE, "core has no `phase`"),
+        (FULL.replace("(if mode == ready then idle else mode)", "count"), CORE, "`mode` is `idle | busy` in core"),
+        (FULL.replace("tick(count: nat)", "tick(count: int 0..9)"), CORE, "`tick` is another message"),
+        (FULL.replace("leader if", "# "), CORE, "a node leads in core"),
+        (FULL.replace("node", "host"), CORE, "other kinds"),
+    ],
+    ids=range(7),
+)
+def test_what_cannot_be_seen_as_the_core_is_refused(full: str, core: str, why: str) -> None:
+    with pytest.raises(NoPair) as refused:
+        paired(protocol(full), protocol(core))
+    assert why in str(refused.value)
+
+
+@pytest.mark.parametrize("more", [", mode = idle", ", count = nowhere", "\nrefines other"])
+def test_what_it_is_seen_as_is_typed(more: str) -> None:
+    with pytest.raises(SpecError):
+        protocol(FULL.rstrip() + more + "\n")
+
+
+MEMBERS, DEPLOYED = (shipped()[name].read_text(encoding="utf-8") for name in ("members", "production_members"))
+
+
+@pytest.mark.slow
+def test_the_election_to_deploy_refines_its_core() -> None:
+    assert refines(paired(protocol(DEPLOYED), protocol(MEMBERS)), [3, 4, 5], 600).proved == (3, 4, 5)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("n in backers - members and quorum(backers)", "n in backers - members"),
+        ("quorum(backers - {n})", "quorum(backers)"),
+        ("    if (c, v) >= (config_term, version):\n", "    if c >= config_term:\n"),
+        ("        config_term := term\n", ""),
+        (" and v == version:", ":"),
+        ("role == follower and self in members", "role == follower"),
+        ("durable voted_for", "voted_for"),
+        ("2 * size(s & members) > size(members)", "2 * size(s) > size(members)"),
+        ("invariant only_members_ask:", "#"),
+    ],
+)
+def test_it_does_not_with_a_mistake(before: str, after: str) -> None:
+    assert at_size(paired(protocol(changed(DEPLOYED, before, after)), protocol(MEMBERS)), 3, 600).stray is not None

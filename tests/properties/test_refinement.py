@@ -1,0 +1,79 @@
+"""Protocols drawn by chance, each against itself with a statement less: what is proved to refine does, in whole runs
+of the reference semantics; and where that is not proved, the reference has taken the step that is shown."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from random import Random
+
+import pytest
+
+from oneleader.modelcheck.proof.encode.setting import Unprovable
+from oneleader.modelcheck.refinement.as_text import strayed
+from oneleader.modelcheck.refinement.by_reference import Both, both_of, reached
+from oneleader.modelcheck.refinement.pair import paired
+from oneleader.modelcheck.refinement.solved import at_size
+from oneleader.modelcheck.semantics.reference import initial, steps
+from tests.properties.declarations import Tape
+from tests.properties.protocols import bounded, choosing, founding, text_of, waiting
+
+SIZE, WALKS, LENGTH = 2, 3, 8
+STATEMENT = re.compile(r"^( +)(\w+ :=|send |broadcast |reset |stop ).*$", re.MULTILINE)
+
+
+def with_less(text: str, random: Random) -> str:
+    found = list(STATEMENT.finditer(text))
+    if not found:
+        return text
+    one = random.choice(found)
+    return f"{text[: one.start()]}{one[1]}pass{text[one.end() :]}"
+
+
+def follows(both: Both, random: Random) -> None:
+    """Beside a walk of the full spec, all states that the core may be in: there is always one."""
+    state, first = initial(both.full).state, initial(both.core).state
+    assert (state is None) == (first is None)
+    possible = {first} - {None}
+    for _ in range(LENGTH):
+        if state is None or not (ways := steps(both.full, state)):
+            return
+        state = random.choice(ways).state
+        following = possible | {one.state for before in possible if before for one in steps(both.core, before)}
+        if state is None:
+            assert None in following
+            return
+        possible = {one for one in following if one and (one.processes, one.led) == (state.processes, state.led)}
+        assert possible
+
+
+def told(seed: int) -> str:
+    random = Random(seed)
+    text = random.choice([str, waiting, choosing, founding])(text_of(random.randbytes(Tape.LENGTH)))
+    full, core = random.choice([(text, text), (with_less(text, random), text), (text, with_less(text, random))])
+    is_same = full == core
+    core = re.sub(r"^network:.*$", "network: loss, duplication, reordering", core, flags=re.MULTILINE)
+    one, other = bounded(full), bounded(re.sub(r", channel <= \d+", "", core))
+    if one is None or other is None:
+        return "no spec"
+    pair = paired(one.protocol, other.protocol)
+    try:
+        found = at_size(pair, SIZE, 600)
+    except Unprovable:
+        return "not covered"
+    assert not found.undecided
+    if found.stray is not None:
+        assert not is_same, full
+        assert list(strayed(found.stray))
+        return "another step"
+    both = both_of(pair, SIZE)
+    assert reached(both, 20) is None, (full, core)
+    for _ in range(WALKS):
+        follows(both, random)
+    return "the same" if is_same else "refines"
+
+
+@pytest.mark.slow
+def test_the_solver_and_the_reference_agree() -> None:
+    found = Counter(map(told, range(60)))
+    assert min(found[answer] for answer in ("the same", "refines", "another step")) >= 3, found
