@@ -55,7 +55,7 @@ times: $(DEV) ## measure all tests, and write down which are slow
 	$(BIN)/python -m pytest -n 2 -p tests.cpu_times
 	$(BIN)/python -m tests.cpu_times
 
-chaos: $(DEV) ## an hour of faults on real nodes; CHAOS='--nodes 5 --members' lets members change
+chaos: $(DEV) ## an hour of faults on real nodes; CHAOS='--nodes 5 --members' changes members and spec
 	$(BIN)/python -m tests.chaos --seconds 3600 $(CHAOS)
 
 lint: $(DEV) ## style, types and import rules

@@ -6,33 +6,36 @@ import json
 import math
 import os
 import shlex
-from dataclasses import fields
+from dataclasses import fields, replace
 
 from click.exceptions import Exit
 
-from oneleader.commands.console import fail, printing, read, save_trace, show_trace
+from oneleader.commands.console import fail, printing, read, save_trace, show_trace, write
 from oneleader.commands.formats import CHART
 from oneleader.commands.generate import emit
 from oneleader.commands.options.nodes import SimulateOptions
 from oneleader.commands.progress import progress_line
-from oneleader.commands.simulated_options import durations_of_timers, sizes_of_cluster
-from oneleader.commands.validate_trace import show_refusal
-from oneleader.modelcheck.conformance.watch import not_judged
+from oneleader.commands.simulated_options import durations_of_timers, row_of_cluster
+from oneleader.commands.validate_trace import show_refusal, with_other
+from oneleader.modelcheck.upgrades.mixed import Mixed
 from oneleader.runtime.durations import BadDuration, between
 from oneleader.runtime.simulation.world import Link
-from oneleader.simulation.as_json import Wrong, simulated_to_json, total_of
+from oneleader.simulation.as_json import Wrong, left_out, simulated_to_json, total_of
 from oneleader.simulation.simulated import Simulated, simulated
-from oneleader.simulation.world import FAULTS, World, objection_to, possible_faults
+from oneleader.simulation.world import FAULTS, Before, World, objection_to, possible_faults
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.succession import succession
 
 WRONG = 1
-PACKAGE = "simulated"
+PACKAGE, RUNTIME = "simulated", "oneleader.runtime"
+SPARE = 2
+"""So many more than the spec's check has may join, where nothing else is said."""
 SOME = 0.02
 """How often a message is lost, duplicated or late, where nothing else is said and the spec has that."""
 
 
 WORLDLY = {
-    *("within", "seconds", "faults", "every", "lasting", "asks"),
+    *("within", "seconds", "faults", "upgrades", "every", "lasting", "asks"),
     *("delay", "loss", "duplication", "late", "store", "drift"),
 }
 """The options that say what happens in a run."""
@@ -41,11 +44,16 @@ WORLDLY = {
 def run(request: SimulateOptions) -> None:
     """Simulates, and ends with status 1 where a run goes wrong."""
     protocol = read(request.spec)
-    world = world_of(protocol, request)
+    both = with_other(request.upgrades, request.begin, protocol)
+    world = world_of(protocol, request, both)
     jobs = request.jobs if request.jobs is not None else os.cpu_count() or 1
     if jobs < 1 or request.runs < 1:
         fail(f"--{'jobs' if jobs < 1 else 'runs'}: expected 1 or more")
-    files = emit(protocol, PACKAGE, "oneleader.runtime").files
+    files = emit(protocol, PACKAGE, RUNTIME, None if both is None else (both.succession, True)).files
+    if both is not None:
+        old = both.succession.old
+        back = emit(old, PACKAGE, RUNTIME, (succession(protocol, old, both.succession.values), True))
+        world = replace(world, before=Before(old.source, back.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
     with progress_line(request.progress) as told:
         found = simulated(protocol, files, world, seeds, jobs, told)
@@ -58,16 +66,20 @@ def run(request: SimulateOptions) -> None:
                 _show(wrong, request)
             print(_summary(protocol, found), end="")
     if wrong is not None and wrong.trace is not None and request.trace is not None:
-        save_trace(wrong.trace, request.trace, request.spec, "what went wrong")
+        spec = request.spec
+        if both is not None:
+            write(spec := request.trace.with_suffix(".elect"), both.protocol.source.text)
+        save_trace(wrong.trace, request.trace, spec, "what went wrong")
     raise Exit(0 if wrong is None else WRONG)
 
 
 # What is asked for ----------------------------------------------------------------------------------------------------
 
 
-def world_of(protocol: Protocol, request: SimulateOptions) -> World:
+def world_of(protocol: Protocol, request: SimulateOptions, both: Mixed | None = None) -> World:
     """The cluster and what may happen to it. Ends the run for what cannot be."""
-    network = protocol.network
+    allowing = protocol if both is None else both.protocol
+    network = allowing.network
     for option, value, allowed in (
         ("loss", request.loss, network.loss),
         ("duplication", request.duplication, network.duplication),
@@ -98,22 +110,27 @@ def world_of(protocol: Protocol, request: SimulateOptions) -> World:
         request.late,
         in_order=not network.reordering,
     )
-    sizes = sizes_of_cluster(request.spec, protocol, request.within)
+    row = row_of_cluster(request.spec, protocol, request.within)
+    sizes, founders = row.sizes[0], row.founders
     timers = durations_of_timers(protocol, request.timers)
-    faults = _faults(protocol, request.faults, sizes)
+    faults = _faults(allowing, request.faults, sizes, upgrades=both is not None)
+    if "members" in faults and request.within is None and founders is None:
+        sizes, founders = (sizes[0] + SPARE,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
-    return World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers)
+    return World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
 
 
-def _faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...]) -> tuple[str, ...]:
+def _faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...], *, upgrades: bool) -> tuple[str, ...]:
     if words is None:
-        return possible_faults(protocol, sizes)
+        return possible_faults(protocol, sizes, upgrades=upgrades)
     found = tuple(word for word in words.replace(",", " ").split() if word != "none")
     for word in found:
         if word not in FAULTS:
             fail(f"--faults: there is no `{word}`; expected some of {', '.join(FAULTS)}, or none")
-        if (objection := objection_to(word, protocol, sizes)) is not None:
+        if (objection := objection_to(word, protocol, sizes, upgrades=upgrades)) is not None:
             fail(f"--faults: no `{word}`: {objection}")
+    if upgrades and "upgrade" not in found:
+        fail("--upgrades: no node would change; name `upgrade` among --faults")
     return found
 
 
@@ -143,6 +160,8 @@ def _again(request: SimulateOptions, seed: int) -> str:
             words += [f"--{option.name}", str(value)]
     for timer in request.timers:
         words += ["--timer", timer]
+    for begun in request.begin:
+        words += ["--begin", begun]
     return shlex.join(words)
 
 
@@ -159,12 +178,18 @@ def _summary(protocol: Protocol, found: Simulated) -> str:
         f"{protocol.name}: {runs} of {sizes}, {total.seconds:,.1f} simulated seconds in {found.seconds:.1f} s ({seen})",
         f"  {faults}; {total.messages:,} messages; {total.elections:,} times a process began to lead",
     ]
+    if "members" in world.faults or total.changed:
+        founders = world.founders or world.sizes[0]
+        lines.append(f"  {founders} founders; {total.changed:,} times a leader added or removed a member")
+    if world.before is not None:
+        lines.append(f"  {total.upgraded:,} times a node started with the other spec")
     if not counted[-1].failed:
         if protocol.leader is not None and not total.elections:
             lines.append("  nobody ever led: elections do not work, or take longer than a run (`--seconds`)")
         lines.append(f"  each of {total.steps:,} steps is one of the model, and no property was false")
-        if left := not_judged(protocol):
+        if left := left_out(protocol, world):
             why = "about messages under way or time, or stated without some faults"
+            why = why if world.before is None else "stated of one spec, and two run"
             lines.append(f"  not judged, as it is {why}: {', '.join(left)}")
         lines.append("  these are samples, and no proof: `oneleader check` and `oneleader prove` look at all runs")
     return "".join(f"{line}\n" for line in lines)

@@ -7,11 +7,16 @@ from pathlib import Path
 from oneleader.commands.console import fail, problems_told
 from oneleader.runtime.durations import BadDuration, between
 from oneleader.spec.overrides import check_from
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Protocol, Row
 
 
 def sizes_of_cluster(spec: Path, protocol: Protocol, within: str | None) -> tuple[int, ...]:
     """How many processes of each kind `--within` asks for; those of the spec's first check, if it is not said."""
+    return row_of_cluster(spec, protocol, within).sizes[0]
+
+
+def row_of_cluster(spec: Path, protocol: Protocol, within: str | None) -> Row:
+    """The same, with how many of them are founders."""
     if within is None:
         if not protocol.checks:
             fail(f"{spec} has no check; say --within '3 nodes'")
@@ -24,7 +29,7 @@ def sizes_of_cluster(spec: Path, protocol: Protocol, within: str | None) -> tupl
                 fail("--within: a simulation bounds no numbers and no links: give sizes alone, such as '3 nodes'")
             if len(row.sizes) > 1:
                 fail("--within: expected one size of each kind of process")
-    return check.rows[0].sizes[0]
+    return check.rows[0]
 
 
 def durations_of_timers(protocol: Protocol, texts: tuple[str, ...]) -> dict[str, tuple[float, float]]:

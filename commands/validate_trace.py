@@ -15,6 +15,10 @@ from oneleader.modelcheck.conformance.recorded import BadTrace, read_traces
 from oneleader.modelcheck.conformance.refusal import Refusal
 from oneleader.modelcheck.conformance.traces import Validated, validate
 from oneleader.modelcheck.conformance.traces_json import validated_to_json
+from oneleader.modelcheck.conformance.two_specs import as_one
+from oneleader.modelcheck.upgrades.mixed import Mixed, at_work
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.succession import Unrelated, begun_from
 from oneleader.spec.text_file import utf8_of
 
 MOST_NAMED = 3
@@ -28,13 +32,16 @@ def run(request: ValidateTraceOptions) -> None:
         if all(kind != declared.name for declared in protocol.kinds):
             kinds = ", ".join(declared.name for declared in protocol.kinds)
             fail(f"--outside: there is no kind of process `{kind}`; the spec has {kinds}")
+    both = with_other(request.upgrades, request.begin, protocol)
     texts = []
     for path in request.traces:
         with problems_told(str(path)):
             texts.append((str(path), utf8_of(path.read_bytes(), str(path))))
     gc.disable()  # nothing of what is read is let go before the end, and looking for it takes a fifth of the time
     try:
-        recorded = read_traces(texts, protocol)
+        recorded = read_traces(texts, protocol, None if both is None else both.succession.old)
+        if both is not None:
+            protocol, recorded = both.protocol, as_one(both, recorded)
         given = next((one for one in recorded.histories if one.process.kind in request.outside), None)
         if given is not None:
             fail(f"{given.file} is a trace of {given.process}, which --outside says is no process of the run")
@@ -47,6 +54,21 @@ def run(request: ValidateTraceOptions) -> None:
         else:
             _show(found, request.traces)
     raise Exit(0 if found.refusal is None else 1)
+
+
+def with_other(other: Path | None, begin: tuple[str, ...], new: Protocol) -> Mixed | None:
+    """The cluster whose nodes change between the spec of `--upgrades` and a new one, if that option is given. Ends the
+    run where there can be none."""
+    if other is None:
+        if begin:
+            fail("--begin: it is for --upgrades OLD")
+        return None
+    old = read(other)
+    try:
+        with problems_told():
+            return at_work(old, new, begun_from(begin, old, new))
+    except Unrelated as problem:
+        fail(f"no cluster can run both: {problem}")
 
 
 def _show(found: Validated, traces: tuple[Path, ...]) -> None:

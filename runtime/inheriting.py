@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.process import Everyone, Name, Process
+from oneleader.runtime.process import Everyone, Name, Predecessor, Process
 from oneleader.runtime.storage import Identity, Inherited
 from oneleader.runtime.transport.handshake import Called
 from oneleader.runtime.wire import fields_of, name_in
@@ -22,6 +22,14 @@ def inherited(process: Process[Any, Any], identity: Identity, me: Name, everyone
     before = process.predecessor
     if before is None:
         return None
+    old = Identity(before.protocol, before.spec_names, identity.cluster, identity.sizes, identity.process)
+    return Inherited(old, taking_over(process, before, me, everyone))
+
+
+def taking_over(
+    process: Process[Any, Any], before: Predecessor, me: Name, everyone: Everyone
+) -> Callable[[Mapping[str, bytes]], dict[str, bytes]]:
+    """What makes the stored fields of a process of those that one of the other spec has left."""
     types = {field.name: field.type for field in msgspec.structs.fields(before.kept_type)}
     encode = fields_of(process).encode
 
@@ -35,8 +43,7 @@ def inherited(process: Process[Any, Any], identity: Identity, me: Name, everyone
         log.info("%s goes on from the state of a %s of %s", me, me.kind, before.protocol)
         return found | {name: encode(value) for name, value in made.items() if value != getattr(first, name)}
 
-    old = Identity(before.protocol, before.spec_names, identity.cluster, identity.sizes, identity.process)
-    return Inherited(old, taken)
+    return taken
 
 
 def beside_of(process: Process[Any, Any]) -> tuple[Called | None, Callable[[bytes], bool]]:

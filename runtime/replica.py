@@ -200,8 +200,7 @@ class Replica:
     def ask(self, name: str, *arguments: Any) -> bool:
         """What the application asks for: an input or an action, by name. Whether it was taken. Raises ValueError for
         arguments that it does not have: a step is right for those of the protocol alone."""
-        accepted = self.process.arguments.get(name, ())
-        if len(arguments) != len(accepted) or not all(map(self._is_one, arguments, accepted)):
+        if not self._takes(name, arguments):
             raise ValueError(f"{name} is not asked for with {arguments}")
         if self.failure is not None:
             return False
@@ -215,6 +214,14 @@ class Replica:
             return False
         self._take(name, "", self._now(), lambda: step, arguments=arguments)
         return self.failure is None
+
+    def may_be_asked(self, name: str, arguments: tuple[Any, ...]) -> bool:
+        """Whether the protocol has an input or an action of a name, with such arguments."""
+        return (name in self.process.inputs or name in self.process.actions) and self._takes(name, arguments)
+
+    def _takes(self, name: str, arguments: tuple[Any, ...]) -> bool:
+        accepted = self.process.arguments.get(name, ())
+        return len(arguments) == len(accepted) and all(map(self._is_one, arguments, accepted))
 
     def _is_one(self, value: object, accepted: Accepted) -> bool:
         number = value if isinstance(value, int) and not isinstance(value, bool) else None

@@ -26,7 +26,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.runtime.simulation.schedule import Schedule
 from oneleader.simulation.runs import Counted, Run
 from oneleader.simulation.world import FAULTS, World
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
 
 
 @dataclass(frozen=True)
@@ -86,6 +86,8 @@ class SimulatedFile(Part):
     faults: Annotated[Count, said("How many there were; what ended each is not counted.")]
     messages: Annotated[Count, said("That arrived.")]
     elections: Annotated[Count, said("How often a process began to lead.")]
+    changes_of_members: Annotated[Count, said("How often a leader has added or removed one.")]
+    changes_of_spec: Annotated[Count, said("How often a process has started with another spec than before.")]
     steps: Annotated[Count, said("That were held against the model.")]
     not_judged: Annotated[list[str], said("Properties about messages under way, which no run is held against.")]
     wrong: WrongPart | None
@@ -100,7 +102,16 @@ def total_of(counted: Sequence[Counted]) -> Counted:
         sum(one.messages for one in counted),
         sum(one.faults for one in counted),
         sum(one.seconds for one in counted),
+        changed=sum(one.changed for one in counted),
+        upgraded=sum(one.upgraded for one in counted),
     )
+
+
+def left_out(protocol: Protocol, world: World) -> tuple[str, ...]:
+    """The properties of states and steps that are not judged. Where two specs run, that is all of their own."""
+    if world.before is None:
+        return not_judged(protocol)
+    return tuple(one.name for one in protocol.properties if one.kind in (*IN_EVERY_STATE, PropertyKind.STEP))
 
 
 def simulated_to_json(
@@ -125,8 +136,10 @@ def simulated_to_json(
             faults=total.faults,
             messages=total.messages,
             elections=total.elections,
+            changes_of_members=total.changed,
+            changes_of_spec=total.upgraded,
             steps=total.steps,
-            not_judged=list(not_judged(protocol)),
+            not_judged=list(left_out(protocol, world)),
             wrong=None if wrong is None else _wrong(wrong),
         )
     )

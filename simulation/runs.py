@@ -7,13 +7,16 @@ import multiprocessing
 import signal
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
 from oneleader.codegen.python.loaded import loaded
 from oneleader.modelcheck.conformance.joint import NoStep
+from oneleader.modelcheck.conformance.two_specs import Side, changes_of, sides_of
 from oneleader.modelcheck.conformance.watch import PropertyFalse, Watch, watch_of
+from oneleader.modelcheck.upgrades.mixed import Mixed, at_work
+from oneleader.runtime.electorate import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Took
 from oneleader.runtime.simulation.cluster import Cluster, DidTheImpossible, TwoLeaders, cluster_of
@@ -22,6 +25,7 @@ from oneleader.runtime.simulation.schedule import MENDS, Schedule, happen, shrun
 from oneleader.simulation.world import World, schedule_of
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
+from oneleader.spec.succession import begun_from
 from oneleader.spec.typecheck import check
 
 PATIENCE = 1.0
@@ -42,6 +46,19 @@ class Counted:
     faults: int = 0
     seconds: float = 0.0
     failed: bool = False
+    changed: int = 0
+    """How often a leader has added or removed a member."""
+    upgraded: int = 0
+    """How often a process has started with another spec than before."""
+
+
+@dataclass(frozen=True)
+class Changing:
+    """Where nodes change their spec: the cluster of both, and the processes of the old one."""
+
+    both: Mixed
+    old: Processes
+    sides: tuple[Side, Side]
 
 
 @dataclass(frozen=True)
@@ -60,16 +77,28 @@ def run(
     seed: int,
     schedule: Schedule,
     earlier: Watch | None = None,
+    changing: Changing | None = None,
 ) -> Run:
     """One run, up to its end or to what goes wrong. What was found out in an `earlier` one is used again."""
-    watch, lines = watch_of(protocol, world.sizes, earlier), Lines()
+    whole, changes = (protocol, None) if changing is None else (changing.both.protocol, changes_of(changing.both))
+    watch, lines = watch_of(whole, world.sizes, earlier, _founders(world), changes), Lines()
+    changed = upgraded = 0
+    ran_new: set[Name] = set()
 
     def seen(name: Name, took: Took) -> None:
-        watch.took((name.kind, name.number), lines.line(took))
+        nonlocal changed, upgraded, ran_new
+        process, side = cluster.members[name].process, None
+        changed += process.founders is not None and took.event in (ADD, REMOVE)
+        if changing is not None:
+            is_new = process.start is processes[name.kind].start
+            side = changing.sides[is_new]
+            if is_new != (name in ran_new):
+                upgraded, ran_new = upgraded + 1, ran_new ^ {name}
+        watch.took((name.kind, name.number), lines.line(took), side)
 
     problem: Problem | None = None
     faults = 0
-    cluster = _cluster(protocol, processes, world, seed, seen)
+    cluster = _cluster(protocol, processes, world, seed, seen, changing)
     try:
         cluster.start_all()
         for one in schedule:
@@ -89,8 +118,18 @@ def run(
         faults,
         cluster.loop.time(),
         problem is not None,
+        changed,
+        upgraded,
     )
     return Run(counted, watch, problem)
+
+
+def _both(changing: Changing | None) -> Mixed | None:
+    return None if changing is None else changing.both
+
+
+def _founders(world: World) -> frozenset[int] | None:
+    return None if world.founders is None else frozenset(range(world.founders))
 
 
 def _of_failure(watch: Watch, found: DidTheImpossible) -> Problem:
@@ -101,22 +140,24 @@ def _of_failure(watch: Watch, found: DidTheImpossible) -> Problem:
     raise AssertionError("a failure is explained or is none of the model")
 
 
-def shortest(protocol: Protocol, processes: Processes, world: World, seed: int) -> tuple[int, Schedule, Run]:
+def shortest(
+    protocol: Protocol, processes: Processes, world: World, seed: int, changing: Changing | None = None
+) -> tuple[int, Schedule, Run]:
     """How much happens in the run of a seed before it goes wrong; of that, what is needed to go wrong in the same way,
     and the run with nothing else."""
-    whole = schedule_of(protocol, world, seed)
-    first = run(protocol, processes, world, seed, whole)
+    whole = schedule_of(protocol, world, seed, _both(changing))
+    first = run(protocol, processes, world, seed, whole, None, changing)
     kind = _kind(first.problem)
 
     end = first.counted.seconds
     shorter = replace(world, seconds=end + PATIENCE)
 
     def fails(schedule: Schedule) -> bool:
-        return _kind(run(protocol, processes, shorter, seed, schedule, first.watch).problem) == kind
+        return _kind(run(protocol, processes, shorter, seed, schedule, first.watch, changing).problem) == kind
 
     happened = tuple(one for one in whole if one.at <= end)
     schedule = shrunk(happened, fails)
-    return len(happened), schedule, run(protocol, processes, world, seed, schedule, first.watch)
+    return len(happened), schedule, run(protocol, processes, world, seed, schedule, first.watch, changing)
 
 
 def _kind(problem: Problem | None) -> tuple[type, str]:
@@ -124,11 +165,16 @@ def _kind(problem: Problem | None) -> tuple[type, str]:
 
 
 def _cluster(
-    protocol: Protocol, processes: Processes, world: World, seed: int, seen: Callable[[Name, Took], None]
+    protocol: Protocol,
+    processes: Processes,
+    world: World,
+    seed: int,
+    seen: Callable[[Name, Took], None],
+    changing: Changing | None,
 ) -> Cluster:
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, world.sizes, strict=True)}
     return cluster_of(
-        processes,
+        processes if changing is None else changing.old,
         sizes,
         seed,
         world.link,
@@ -138,6 +184,8 @@ def _cluster(
         seen,
         lies="lie" in world.faults,
         started=False,
+        founders=world.founders,
+        others=None if changing is None else processes,
     )
 
 
@@ -157,13 +205,26 @@ def emitted(protocol: Protocol, files: Mapping[str, str]) -> Iterator[Processes]
         logger.disabled = before
 
 
+@contextmanager
+def changing_in(world: World, new: Protocol) -> Iterator[Changing | None]:
+    """None where all run one spec."""
+    if world.before is None:
+        yield None
+        return
+    old, _ = check(world.before.source)
+    both = at_work(old, new, begun_from(world.before.begin, old, new))
+    with emitted(old, world.before.files) as processes:
+        yield Changing(both, processes, sides_of(both, world.sizes, _founders(world)))
+
+
 def many(protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, jobs: int) -> Iterator[Counted]:
     """A run for each seed, in their order, on so many cores."""
     if jobs == 1 or len(seeds) == 1:
-        with emitted(protocol, files) as processes:
+        with emitted(protocol, files) as processes, changing_in(world, protocol) as changing:
             watch = None
             for seed in seeds:
-                found = run(protocol, processes, world, seed, schedule_of(protocol, world, seed), watch)
+                schedule = schedule_of(protocol, world, seed, _both(changing))
+                found = run(protocol, processes, world, seed, schedule, watch, changing)
                 watch = found.watch
                 yield found.counted
         return
@@ -173,7 +234,7 @@ def many(protocol: Protocol, files: Mapping[str, str], world: World, seeds: rang
         yield from pool.imap(_one, seeds)
 
 
-_here: list[tuple[Protocol, Processes, World, Any]] = []
+_here: list[tuple[Protocol, Processes, World, Changing | None, ExitStack]] = []
 """What a worker works on."""
 _last: list[Watch] = []
 """Of the worker's last run."""
@@ -182,12 +243,14 @@ _last: list[Watch] = []
 def _begin(name: str, text: str, files: Mapping[str, str], world: World) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the one who has asked
     protocol, _ = check(Source(name, text))
-    context = emitted(protocol, files)
-    _here.append((protocol, context.__enter__(), world, context))
+    stack = ExitStack()
+    processes = stack.enter_context(emitted(protocol, files))
+    _here.append((protocol, processes, world, stack.enter_context(changing_in(world, protocol)), stack))
 
 
 def _one(seed: int) -> Counted:
-    protocol, processes, world, _ = _here[0]
-    found = run(protocol, processes, world, seed, schedule_of(protocol, world, seed), _last[0] if _last else None)
+    protocol, processes, world, changing, _ = _here[0]
+    schedule = schedule_of(protocol, world, seed, _both(changing))
+    found = run(protocol, processes, world, seed, schedule, _last[0] if _last else None, changing)
     _last[:] = [found.watch]
     return found.counted

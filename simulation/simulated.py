@@ -10,8 +10,9 @@ from oneleader.modelcheck.conformance.joint import NoStep
 from oneleader.modelcheck.conformance.refusal import refusal_of
 from oneleader.modelcheck.conformance.shortened import trace_of
 from oneleader.modelcheck.conformance.watch import PropertyFalse
+from oneleader.runtime.simulation.schedule import Schedule
 from oneleader.simulation.as_json import Wrong
-from oneleader.simulation.runs import Counted, Processes, emitted, many, shortest
+from oneleader.simulation.runs import Counted, Run, changing_in, emitted, many, shortest
 from oneleader.simulation.world import World
 from oneleader.spec.protocol import Protocol
 
@@ -46,13 +47,12 @@ def simulated(
     wrong = None
     if counted[-1].failed:
         told(f"seed {counted[-1].seed} goes wrong; looking for less that does")
-        with emitted(protocol, files) as processes:
-            wrong = _wrong(protocol, processes, world, counted[-1].seed)
+        with emitted(protocol, files) as processes, changing_in(world, protocol) as changing:
+            wrong = _wrong(*shortest(protocol, processes, world, counted[-1].seed, changing))
     return Simulated(world, tuple(counted), took, wrong)
 
 
-def _wrong(protocol: Protocol, processes: Processes, world: World, seed: int) -> Wrong:
-    drawn, schedule, found = shortest(protocol, processes, world, seed)
+def _wrong(drawn: int, schedule: Schedule, found: Run) -> Wrong:
     problem = found.problem
     trace = refusal = None
     if isinstance(problem, PropertyFalse):

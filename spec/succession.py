@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.founders import told
 from oneleader.spec.identity import identity, type_form
 from oneleader.spec.lint import nodes
 from oneleader.spec.parser import parse
@@ -63,14 +64,14 @@ def succession(old: Protocol, new: Protocol, values: tuple[Begun, ...] = ()) -> 
     if reasons := tuple(_obstacles(old, new)):
         raise Unrelated(reasons)
     before, after = written_as(old), written_as(new)
-    known, told = ({message.name for message in of.messages} for of in (old, new))
+    known, said = ({message.name for message in of.messages} for of in (old, new))
     return Succession(
         old,
         new,
         tuple(one for one in after if one in before),
         tuple(one for one in after if one not in before),
         tuple(one for one in before if one not in after),
-        tuple(message.name for message in old.messages if message.name not in told),
+        tuple(message.name for message in old.messages if message.name not in said),
         tuple(message.name for message in new.messages if message.name not in known),
         values,
     )
@@ -164,6 +165,8 @@ def _obstacles(old: Protocol, new: Protocol) -> Iterator[str]:
             yield f"the processes of `{kind.name}` are `ordered` in one of them only; say it in both or in neither"
     if old.timed != new.timed:
         yield "time passes in one of them only; say `timed` in both or in neither"
+    if bool(told(old)) != bool(told(new)):
+        yield "members change in one of them only: those who were told of founders belong to another cluster"
     if old.leader is None or new.leader is None or old.leader.kind != new.leader.kind:
         yield "they do not both say who leads; each needs a `leader` clause, for the same kind of process"
     before = {message.name: message for message in old.messages}

@@ -9,6 +9,7 @@ from itertools import count
 from types import ModuleType
 
 from oneleader.codegen.python.module import names_of
+from oneleader.codegen.python.predecessor import FILE as PREDECESSOR
 from oneleader.spec.protocol import Protocol
 
 _number = count()
@@ -21,7 +22,7 @@ def loaded(protocol: Protocol, texts: Mapping[str, str]) -> Iterator[dict[str, M
     before = set(sys.modules)
     try:
         modules: dict[str, ModuleType] = {}
-        order = sorted(texts, key=lambda name: (name != "__init__.py", name != "messages.py"))
+        order = sorted(texts, key=lambda name: (name != "__init__.py", name != "messages.py", name != PREDECESSOR))
         for name in order:
             if name == "__main__.py":  # a command, which runs a node
                 continue

@@ -12,6 +12,7 @@ from oneleader.codegen.python.names import attribute_name, title
 from oneleader.codegen.python.quoting import source_name
 from oneleader.codegen.python.template_values import Variable
 from oneleader.codegen.python.values import checked, type_text, value_text
+from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.identity import spec_names
 from oneleader.spec.lint import nodes
 from oneleader.spec.protocol import Apply, Expression, ProcessKind
@@ -59,6 +60,8 @@ def _kept(going: Succession, kind: ProcessKind) -> Kept:
             first, of = value_text(variable.initial), variable.type
             if isinstance(of, MapType):
                 first = f'({first},) * len(everyone["{of.key.kind}"])'
+            elif variable.founders:
+                first = f'everyone["{FOUNDERS}"]'
             durable.append(Variable(attribute_name(variable.name), type_text(of, _written), first))
     return Kept(f"{title(kind.name)}Before", kind.name, tuple(durable), dict(_taken(going, kind)))
 

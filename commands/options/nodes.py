@@ -22,6 +22,7 @@ from oneleader.commands.options.shared import (
     Upgrades,
     a_spec,
     json_of,
+    specs,
     telling,
 )
 
@@ -125,6 +126,7 @@ class ValidateTraceOptions:
 
     Examples:
       oneleader validate-trace production node1.ndjson node2.ndjson node3.ndjson
+      oneleader validate-trace production --upgrades raft node1.ndjson node2.ndjson node3.ndjson
     """
 
     spec: Spec
@@ -133,6 +135,11 @@ class ValidateTraceOptions:
         tuple[str, ...],
         Option("Something else stood for these, such as etcd for a lock service (repeatable).", metavar="KIND"),
     ] = ()
+    upgrades: Annotated[
+        Path | None,
+        Option("Nodes ran this spec, too, and changed between the two.", metavar="OLD", shown="none", complete=specs),
+    ] = None
+    begin: Begin = ()
     as_json: Annotated[bool, json_of("validate-trace")] = False
 
 
@@ -143,6 +150,8 @@ class SimulateOptions:
     Examples:
       oneleader simulate raft --within '5 nodes' --runs 20
       oneleader simulate raft --faults 'kill, partition' --every '1 s'
+      oneleader simulate production_members --within '5 nodes, 3 founders' --faults members,kill
+      oneleader simulate production --upgrades raft --faults upgrade,partition
     """
 
     spec: Spec
@@ -153,11 +162,16 @@ class SimulateOptions:
     faults: Annotated[
         str | None,
         Option(
-            "kill, power, full, wipe, pause, cut, partition; lie: disks forget what they say they have stored.",
+            "kill, power, full, wipe, pause, cut, partition, members, upgrade; lie: disks forget what they stored.",
             metavar="WORDS",
             shown="what the spec allows for",
         ),
     ] = None
+    upgrades: Annotated[
+        Path | None,
+        Option("All run this spec at first, and change to and fro.", metavar="OLD", shown="none", complete=specs),
+    ] = None
+    begin: Begin = ()
     every: Annotated[str, Option("How far apart faults are, on average.", metavar="TIME")] = "200 ms"
     lasting: Annotated[str, Option("How long a fault lasts, on average.", metavar="TIME")] = "300 ms"
     asks: Annotated[str, Option("How far apart what services ask for is, on average.", metavar="TIME")] = "50 ms"

@@ -7,7 +7,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from oneleader.modelcheck.conformance.local import Expected, Local, Numbered, Sent, event_of
+from oneleader.modelcheck.conformance.local import START, Beginning, Event, Expected, Local, Numbered, Sent, event_of
 from oneleader.modelcheck.conformance.recorded import (
     Address,
     BadTrace,
@@ -16,17 +16,14 @@ from oneleader.modelcheck.conformance.recorded import (
     Line,
     Run,
     Traces,
+    model_of,
     names_of,
     packet_of,
 )
 from oneleader.modelcheck.semantics.model import Model, Name, StepKind
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS
-from oneleader.spec.founders import founded, told
-from oneleader.spec.instance import Caps
+from oneleader.spec.founders import told
 from oneleader.spec.protocol import Protocol
-
-MOST_UNDER_WAY = 1 << 62
-"""Nothing that is recorded was bounded: not what is under way on a link, and no number either."""
 
 
 @dataclass(frozen=True)
@@ -159,13 +156,13 @@ def whole_of(
             local = known.local
             processes.append(Progress(history, local, known.address, known.index, local.at_first()))
         return Whole(model, processes, names, earlier.by_address, outside=earlier.outside)
-    begun = founded(protocol, traces.sizes, traces.founders)
-    model = Model(begun, traces.sizes, Caps({}, {}, 0), protocol.network, protocol.faults, MOST_UNDER_WAY)
+    model = model_of(protocol, traces.sizes, traces.founders)
     names = names_of(model)
     states = {kind.name: Numbered() for kind in protocol.kinds}
     processes = []
     for index, history in enumerate(traces.histories):
-        local = Local(model, history.process, states[history.process.kind], names)
+        of = history.process.kind
+        local = Local(model, history.process, states[of], names, traces.changes.get(of))
         processes.append(
             Progress(history, local, (history.process.kind, history.process.number), index, local.at_first())
         )
@@ -194,9 +191,7 @@ def advance(whole: Whole, one: Progress, awake: deque[int]) -> None:
             elif (letter := letters.get((sender, line.letter))) is None:
                 whole.waiting[sender, line.letter] = one.index
                 return
-            if at == 0:
-                _start(whole, one, line)
-            event = event_of(line, at == 0)
+            event = _start(one, line) if at == 0 else event_of(line, False)
             if letter is not None:
                 _arrives(whole, one, line, letter)
             before = one.state
@@ -214,22 +209,24 @@ def advance(whole: Whole, one: Progress, awake: deque[int]) -> None:
         raise BadTrace(place.file, place.line, str(problem)) from None
 
 
-def _start(whole: Whole, one: Progress, line: Line) -> None:
-    """Finds the state from which a run begins, and what it sends first."""
+def _start(one: Progress, line: Line) -> Event:
+    """Finds the state from which a run begins, what it sends first, and by which event."""
     if line.event != "start" or line.letter is None or line.sender is not None:
         raise NoStep(one.index, "a run begins with a start")
     one.next_letter = line.letter
-    if not one.began:
-        return
-    restarts = one.local.restarts(one.state)
-    if not restarts:
+    possible = list(one.local.beginnings(one.state, one.began))
+    if not possible:
         raise NoStep(one.index, "the process starts again, and the spec has no such fault")
+    if (said := event_of(line, True)) != START:
+        return said
     recorded = one.local.recorded(bytes(line.state))
-    one.restart, one.state = restarts[0]
-    for restart, state in restarts[1:]:
-        expected = one.local.expected(state, ("start", b""))
-        if isinstance(expected, Expected) and expected.after == recorded:
-            one.restart, one.state = restart, state
+
+    def fits(beginning: Beginning) -> bool:
+        expected = one.local.expected(beginning.state, beginning.event)
+        return isinstance(expected, Expected) and expected.after == recorded
+
+    one.restart, one.state, event = next(filter(fits, possible), possible[0])
+    return event
 
 
 def _arrives(whole: Whole, one: Progress, line: Line, letter: Letter) -> None:

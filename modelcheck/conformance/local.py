@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import product
+from typing import NamedTuple
 
 import msgspec
 
@@ -29,6 +30,17 @@ arguments, in brackets."""
 
 Sent = tuple[str, int, bytes]
 """Whom a message was sent to, and what it says, as lines say it."""
+
+
+START: Event = "start", b""
+
+
+class Beginning(NamedTuple):
+    """The first step of a run: after which fault, from which state, by which event."""
+
+    restart: StepKind | None
+    state: int
+    event: Event
 
 
 @dataclass(slots=True)
@@ -66,6 +78,8 @@ class Local:
     name: Name
     states: Numbered
     names: dict[Address, Name]
+    change: str | None = None
+    """The action by which it starts with another spec, where it may."""
     known: dict[tuple[int, Event], Expected] = field(default_factory=dict)
 
     def recorded(self, text: bytes) -> int:
@@ -145,6 +159,20 @@ class Local:
         if FaultKind.DISK_LOSS in kinds:
             found.append((StepKind.DISK_LOSS, self.at_first()))
         return found
+
+    def beginnings(self, state: int, began: bool) -> Iterator[Beginning]:
+        """How a run may begin after one that ended in a state; the very first one, where none `began` before."""
+        for restart, left in self.restarts(state) if began else [(None, state)]:
+            yield Beginning(restart, left, START)
+        if self.change is None:
+            return
+        change = self.change, b"[]"
+        if not began and isinstance(started := self.expected(state, START), Expected):
+            state = started.after
+        yield Beginning(None, state, change)
+        # A state is taken over when it is opened: who dies then, and changes back, has no line of it.
+        if began and isinstance(there := self.expected(state, change), Expected):
+            yield Beginning(None, there.after, change)
 
     def own(self, before: int) -> Iterator[Expected]:
         """All steps that are possible in a state without a message: timers first."""

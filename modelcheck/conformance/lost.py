@@ -18,6 +18,7 @@ from oneleader.modelcheck.conformance.joint import Letter, Place, Progress, Rece
 from oneleader.modelcheck.conformance.local import Expected
 from oneleader.modelcheck.conformance.recorded import Address, BadTrace, BadValue, History, packet_of
 from oneleader.modelcheck.semantics.model import Name, StepKind
+from oneleader.spec.founders import told
 
 
 def gather_unsent(whole: Whole) -> None:
@@ -92,11 +93,8 @@ def leads_on(one: Progress, state: int, run: int, began: bool) -> bool:
 
 def _starts(one: Progress, state: int, began: bool) -> Iterator[tuple[StepKind | None, Expected]]:
     """The first steps of a run, after one that ended in a state."""
-    restarts: list[tuple[StepKind | None, int]] = [(None, state)]
-    if began:
-        restarts = [*one.local.restarts(state)]
-    for restart, from_state in restarts:
-        if isinstance(expected := one.local.expected(from_state, ("start", b"")), Expected):
+    for restart, from_state, event in one.local.beginnings(state, began):
+        if isinstance(expected := one.local.expected(from_state, event), Expected):
             yield restart, expected
 
 
@@ -104,8 +102,9 @@ def make_up(whole: Whole, one: Progress, awake: deque[int]) -> bool:
     """Takes a step that explains what cannot be explained without it. Whether there is one."""
     receipts = whole.unsent.get((one.index, one.run), [])
     fitting: list[tuple[Expected, int, StepKind | None, tuple[Address, int] | None]] = []
+    to_some = bool(whole.model.network.loss and told(whole.model.protocol))
     for restart, expected, key in _candidates(whole, one):
-        first = _first_letter(whole, one, expected, receipts)
+        first = (_to_some if to_some else _first_letter)(whole, one, expected, receipts)
         if first is not None and leads_on(one, expected.after, one.run, True):
             fitting.append((expected, first, restart, key))
             if expected.token is None or clash(whole, one, expected.token) is None:
@@ -118,9 +117,14 @@ def make_up(whole: Whole, one: Progress, awake: deque[int]) -> bool:
     if key is not None and letter is not None:
         whole.received.add(key)
         one.last_from[key[0]] = letter.position, one.run
-    said = {receipt.number: receipt.message for receipt in receipts}
-    for packet in expected.sent:
-        text = said.get(one.next_letter) or msgspec.json.encode([packet.message, *packet.arguments])
+    said = {receipt.number: receipt for receipt in receipts}
+    if to_some:
+        for one.next_letter, receipt in sorted(said.items()):
+            post(whole, one, (*whole.processes[receipt.by].address, receipt.message), awake)
+    reached = {whole.processes[receipt.by].history.process for receipt in receipts if to_some}
+    for packet in (packet for packet in expected.sent if packet.receiver not in reached):
+        known = said.get(one.next_letter)
+        text = known.message if known is not None else msgspec.json.encode([packet.message, *packet.arguments])
         post(whole, one, (packet.receiver.kind, packet.receiver.number, text), awake)
     whole.lost.append((_last_line(one), len(whole.taken)))
     take(whole, one, one.state, expected, None, letter)
@@ -142,6 +146,22 @@ def _first_letter(whole: Whole, one: Progress, expected: Expected, receipts: lis
     else:
         begins = [known]
     return next((first for first in begins if all(_is_sent(whole, one, expected, first, r) for r in receipts)), None)
+
+
+def _to_some(whole: Whole, one: Progress, expected: Expected, receipts: list[Receipt]) -> int | None:
+    """The same where members change: who is not known gets no letter, so a letter's number is at most its position."""
+    known = one.current.next_letter
+    first = min((receipt.number for receipt in receipts), default=0) if known is None else known
+    at, last = -1, first - 1
+    for receipt in sorted(set(receipts), key=lambda receipt: receipt.number):
+        later = range(at + receipt.number - last, len(expected.sent))
+        found = next(
+            (there for there in later if _is_sent(whole, one, expected, receipt.number - there, receipt)), None
+        )
+        if found is None or receipt.number < first or (receipt.number == last and found != at):
+            return None
+        at, last = found, receipt.number
+    return first
 
 
 def _is_sent(whole: Whole, one: Progress, expected: Expected, first: int, receipt: Receipt) -> bool:

@@ -9,14 +9,16 @@ from __future__ import annotations
 
 import re
 from codecs import BOM_UTF8
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, assert_never
 
 import msgspec
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
+from oneleader.spec.founders import founded
 from oneleader.spec.identity import spec_names
+from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import NoText, text_of
 from oneleader.spec.types import (
@@ -36,6 +38,8 @@ from oneleader.spec.types import (
 
 VERSIONS = (1, 2)
 """Of the headers that are read; the second one says what the meaning of the spec is called, too."""
+MOST_UNDER_WAY = 1 << 62
+"""Nothing that is recorded was bounded: not what is under way on a link, and no number either."""
 
 
 class BadTrace(Exception):
@@ -101,6 +105,8 @@ class Run:
     cut: int | None = None
     """The line that is incomplete, if there is one."""
     lines: list[int] = field(default_factory=list)
+    of_other: bool = False
+    """Whether the process ran the other spec, where nodes change from one to another."""
 
     def line_of(self, at: int) -> int:
         """Where a step stands in the file."""
@@ -135,15 +141,27 @@ class Traces:
     sizes: tuple[int, ...]
     histories: tuple[History, ...]
     founders: frozenset[int] | None = None
+    changes: Mapping[str, str] = field(default_factory=dict)
+    """By kind of process, an action that a run may begin with instead of a start: it has changed to another spec."""
 
 
-def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol) -> Traces:
-    """The histories in files, each with its name. Raises BadTrace."""
-    called = spec_names(protocol)
+def model_of(protocol: Protocol, sizes: tuple[int, ...], founders: frozenset[int] | None) -> Model:
+    """The cluster whose steps are recorded."""
+    begun = founded(protocol, sizes, founders)
+    return Model(begun, sizes, Caps({}, {}, 0), protocol.network, protocol.faults, MOST_UNDER_WAY)
+
+
+Specs = Sequence[tuple[Protocol, Collection[str]]]
+"""What nodes may have run, each with its names."""
+
+
+def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: Protocol | None = None) -> Traces:
+    """The histories in files, each with its name; some runs may be of an `other` spec. Raises BadTrace."""
+    specs = [(one, spec_names(one)) for one in (protocol, other) if one is not None]
     histories: dict[Name, History] = {}
     first: Header | None = None
     for file, text in texts:
-        header, history = _history(file, text, protocol, called)
+        header, history = _history(file, text, specs)
         if first is None:
             first = header
         elif header.cluster != first.cluster:
@@ -159,9 +177,9 @@ def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol) -> Trace
             raise BadTrace(
                 file, 1, f"here the cluster has the sizes {header.sizes}, and in the first file {first.sizes}"
             )
-        if (other := histories.setdefault(history.process, history)) is not history:
+        if (twice := histories.setdefault(history.process, history)) is not history:
             raise BadTrace(
-                file, 1, f"{other.file} is of {history.process}, too: put the runs of a process into one file, in order"
+                file, 1, f"{twice.file} is of {history.process}, too: put the runs of a process into one file, in order"
             )
     if first is None:
         raise BadTrace("traces", 0, "there is none")
@@ -182,7 +200,7 @@ _BEGINS = b'"oneleader-trace"'
 _SAVED = re.compile(rb'\W*"format"\s*:\s*"oneleader-trace"')
 
 
-def _history(file: str, text: bytes, protocol: Protocol, called: Collection[str]) -> tuple[Header, History]:
+def _history(file: str, text: bytes, specs: Specs) -> tuple[Header, History]:
     if _SAVED.match(text):
         raise BadTrace(file, 1, "this is a run that a command saved: `oneleader replay` reads it")
     lines = text.split(b"\n")
@@ -193,11 +211,11 @@ def _history(file: str, text: bytes, protocol: Protocol, called: Collection[str]
     first: Header | None = None
     runs: list[Run] = []
     for number, line in enumerate(lines, 1):
-        if _BEGINS in line and (header := _header(file, number, line, protocol, called)) is not None:
+        if _BEGINS in line and (header := _header(file, number, line, specs)) is not None:
             if first is not None and header.whose != first.whose:
                 raise BadTrace(file, number, "this run is of another process or cluster than the first one of the file")
             first = first or header
-            runs.append(Run(number))
+            runs.append(Run(number, of_other=not _is_of(header, *specs[0])))
             continue
         try:
             step = _LINE.decode(line)
@@ -242,7 +260,11 @@ def _is_whole(line: bytes) -> bool:
     return True
 
 
-def _header(file: str, number: int, line: bytes, protocol: Protocol, called: Collection[str]) -> Header | None:
+def _is_of(header: Header, protocol: Protocol, called: Collection[str]) -> bool:
+    return header.protocol == protocol.name and (header.spec_identity in called or header.spec_sha256 in called)
+
+
+def _header(file: str, number: int, line: bytes, specs: Specs) -> Header | None:
     """None where the line is cut off."""
     try:
         header = _HEADER.decode(line)
@@ -252,9 +274,11 @@ def _header(file: str, number: int, line: bytes, protocol: Protocol, called: Col
         raise BadTrace(file, number, f"this line does not say whose steps follow: {problem}") from None
     if header.version not in VERSIONS:
         raise BadTrace(file, number, f"expected a trace of version {VERSIONS[-1]} at most, not {header.version}")
+    protocol, called = max(specs, key=lambda one: (_is_of(header, *one), header.protocol == one[0].name))
     if header.protocol != protocol.name:
-        raise BadTrace(file, number, f"this is a trace of {header.protocol}, and not of {protocol.name}")
-    if header.spec_identity not in called and header.spec_sha256 not in called:
+        names = " or ".join(dict.fromkeys(one.name for one, _ in specs))
+        raise BadTrace(file, number, f"this is a trace of {header.protocol}, and not of {names}")
+    if not _is_of(header, protocol, called):
         raise BadTrace(
             file,
             number,

@@ -104,8 +104,7 @@ def _result(whole: Whole, name: Name, before: ProcessState, after: ProcessState,
 def _possible(whole: Whole, one: Progress) -> Iterator[str]:
     """Each step that the process could have taken instead."""
     if one.at == 0:
-        states = [state for _, state in one.local.restarts(one.state)] if one.began else [one.state]
-        starts = (one.local.expected(state, ("start", b"")) for state in states)
+        starts = (one.local.expected(state, event) for _, state, event in one.local.beginnings(one.state, one.began))
         yield from (_outcome(whole, one, expected) for expected in starts if isinstance(expected, Expected))
         return
     found = [_outcome(whole, one, expected) for expected in one.local.own(one.state)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import product
@@ -12,6 +12,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.conformance.joint import Clash, NoStep, Progress, Taken, Whole, advance, whole_of
 from oneleader.modelcheck.conformance.lost import asks, make_up
 from oneleader.modelcheck.conformance.recorded import Address, History, Run, Traces, line_from, packet_of
+from oneleader.modelcheck.conformance.two_specs import Side
 from oneleader.modelcheck.semantics.model import Name, State, Step, StepKind
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
@@ -80,12 +81,12 @@ class Watch:
     """Who has led, by number, and with which token."""
     started: set[int] = field(default_factory=set)
 
-    def took(self, process: Address, text: bytes) -> None:
-        """The next step, in the line that a node records of it. Raises NoStep where the model takes none such, and
-        PropertyFalse."""
+    def took(self, process: Address, text: bytes, side: Side | None = None) -> None:
+        """The next step, in the line that a node records of it, with one `side` of two specs. Raises NoStep where the
+        model takes none such, and PropertyFalse."""
         whole = self.whole
         one = whole.processes[whole.by_address[process]]
-        line = line_from(text)
+        line = line_from(text) if side is None else side.line(one.history.process, line_from(text))
         before, taken = self._key(), len(whole.taken)
         runs = one.history.runs
         assert isinstance(runs, list)
@@ -161,13 +162,19 @@ class Watch:
         return after
 
 
-def watch_of(protocol: Protocol, sizes: tuple[int, ...], earlier: Watch | None = None) -> Watch:
+def watch_of(
+    protocol: Protocol,
+    sizes: tuple[int, ...],
+    earlier: Watch | None = None,
+    founders: frozenset[int] | None = None,
+    changes: Mapping[str, str] | None = None,
+) -> Watch:
     """To be told of all steps of a cluster of so many processes of each kind, from their first start on. What an
-    `earlier` watch of such a cluster has found out of single steps is used again."""
+    `earlier` watch of such a cluster has found out of single steps is used again. `changes` are as of `Traces`."""
     names = [
         Name(kind.name, number) for kind, size in zip(protocol.kinds, sizes, strict=True) for number in range(size)
     ]
-    traces = Traces("simulated", sizes, tuple(History(name, str(name), []) for name in names))
+    traces = Traces("simulated", sizes, tuple(History(name, str(name), []) for name in names), founders, changes or {})
     if earlier is not None and len(earlier.known) + _known_steps(earlier) < MOST_KNOWN:
         return Watch(whole_of(protocol, traces, earlier.whole), earlier.judged, earlier.known)
     whole = whole_of(protocol, traces)

@@ -32,6 +32,7 @@ from oneleader.spec.clock_limits import Untimed
 from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
+from oneleader.spec.founders import founded, told
 from oneleader.spec.overrides import fairness_from, faults_from, timing_from
 from oneleader.spec.protocol import Bound, Fault, FaultKind, Given, Network, OnInput, PropertyKind, Protocol, Timing
 from oneleader.spec.settings import LARGEST_SIZE
@@ -388,6 +389,13 @@ def read_trace(text: str, protocol: Protocol) -> SavedTrace:
 
 
 def _saved(file: _File, protocol: Protocol) -> SavedTrace:
+    if told(protocol):  # who the founders are, the first state says
+        model = _model(file, protocol)
+        start = _in("start", _Reading(model).state, file.start)
+        kind = next(kind for kind in model.protocol.kinds if any(one.founders for one in kind.variables))
+        first = start.processes[model.kind_index[kind.name]][0]
+        founders = next(value for one, value in zip(kind.variables, first.values, strict=True) if one.founders)
+        protocol = founded(protocol, model.sizes, founders)
     if file.calm_after is not None:
         reading = _Reading(_model_in_the_calm(file, protocol))
     elif file.at_rest is not None:

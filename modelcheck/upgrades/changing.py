@@ -67,6 +67,11 @@ def own_members(names: Names, way: Way, kind: str) -> Lines:
             assert_never(way)
 
 
+def changing_action(kind: str, *, several: bool) -> str:
+    """What the action is called by which a process changes to and fro, where there is one kind or several."""
+    return f"change_{kind}" if several else "change"
+
+
 def change(names: Names, sides: Sides, way: Way, kind: str, at: str, kept: Kept) -> Iterator[str]:
     """The handlers by which a process of a kind changes, and starts."""
     named = f"_{kind}" if at else ""
@@ -89,7 +94,7 @@ def change(names: Names, sides: Sides, way: Way, kind: str, at: str, kept: Kept)
                 [*to_new, f"{names.runs} := {names.new}", *fresh, *starts[1]],
                 [*to_old, f"{names.runs} := {names.old}", *fresh, *starts[0]],
             ]
-            yield _block(f"action change{named}{at}:", _by(names, turned))
+            yield _block(f"action {changing_action(kind, several=bool(at))}{at}:", _by(names, turned))
             yield _block(f"on start{at}:", _by(names, starts))
         case Way.STOPPED:
             yield (

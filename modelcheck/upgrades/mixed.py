@@ -16,7 +16,9 @@ from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.format import format_source, written
 from oneleader.spec.lint import nodes
+from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.overrides import check_from
+from oneleader.spec.own_quorum import own_quorum
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Source
@@ -60,20 +62,30 @@ class Mixed:
 
 def mixed(old: Protocol, new: Protocol, world: World, way: Way) -> Mixed:
     """The cluster; at first all run the old spec. Raises Unrelated, and SpecError for `world`."""
-    going = succession(old, new, world.begun)
-    names = _names(old, new)
-    own = frozenset((names.runs, names.installed, names.absent))
-    sides = side_by_side(old, new, own, f"{names.old}_", talk=way is not Way.STOPPED)
-    text = "\n\n".join(_written(going, names, sides, world, way))
-    source = Source(f"{names.old}_to_{names.new}.elect", text)
-    protocol = _protocol(source)
+    found, sides = _without_check(old, new, world, way)
+    protocol, source = found.protocol, found.protocol.source
     if world.within is not None:
         rows = check_from(world.within, protocol, "--within").rows
         if any(FaultKind.RESTART in one.without for one in rows):
             raise Unrelated(("it is made of restarts; leave `without restart` out of --within",))
     row = world.within or _bounds(sides, protocol, by_old=world.by_old)
-    whole = format_source(replace(source, text=f"{text}\n\ncheck {CHECK}: {row}\n"))
-    return Mixed(going, _protocol(replace(source, text=whole)), names, way, sides.renaming)
+    whole = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {row}\n"))
+    return replace(found, protocol=_protocol(replace(source, text=whole)))
+
+
+def at_work(old: Protocol, new: Protocol, begun: tuple[Begun, ...] = ()) -> Mixed:
+    """The cluster in which each node changes to and fro, for runs that no check bounds. Raises Unrelated."""
+    return _without_check(old, new, World(begun=begun), Way.FREELY)[0]
+
+
+def _without_check(old: Protocol, new: Protocol, world: World, way: Way) -> tuple[Mixed, Sides]:
+    going = succession(old, new, world.begun)
+    names = _names(old, new)
+    own = frozenset((names.runs, names.installed, names.absent))
+    sides = side_by_side(old, new, own, f"{names.old}_", talk=way is not Way.STOPPED)
+    text = "\n\n".join(_written(going, names, sides, world, way))
+    protocol = _protocol(Source(f"{names.old}_to_{names.new}.elect", text))
+    return Mixed(going, protocol, names, way, sides.renaming), sides
 
 
 def _protocol(source: Source) -> Protocol:
@@ -88,7 +100,7 @@ def _protocol(source: Source) -> Protocol:
 def _names(old: Protocol, new: Protocol) -> Names:
     files = [parse(one.source).items for one in (old, new)]
     inner = (item for items in files for item in items if not isinstance(item, syntax.ProtocolItem))
-    taken = {part.text for part in nodes(tuple(inner)) if isinstance(part, Word)}
+    taken = {part.text for part in nodes(tuple(inner)) if isinstance(part, Word)} | {*RESERVED, *BUILT_IN}
 
     def free(name: str) -> str:
         while name in taken:
@@ -194,7 +206,9 @@ def _written(going: Succession, names: Names, sides: Sides, world: World, way: W
     called = (one for one in (*sides.new, *sides.old) if isinstance(one, syntax.DefinitionItem | syntax.ProcedureItem))
     yield from dict.fromkeys(map(written, called))
     yield from _handlers(names, going, sides, way, same)
-    yield from _claims(names, sides, way, several, alike=new.leader is not None and new.leader.kind in same)
+    is_alike = new.leader is not None and new.leader.kind in same
+    spares = _asks_for_quorum(sides) and own_quorum(old) is None and own_quorum(new) is None
+    yield from _claims(names, sides, way, several, alike=is_alike, spares=spares)
 
 
 def _kept(going: Succession, sides: Sides, kind: str) -> Kept:
@@ -265,8 +279,8 @@ def _by_event(
 # What is claimed -----------------------------------------------------------------------------------------------------
 
 
-def _claims(names: Names, sides: Sides, way: Way, several: bool, *, alike: bool) -> Iterator[str]:
-    """Who leads, whatever it runs; and that somebody can."""
+def _claims(names: Names, sides: Sides, way: Way, several: bool, *, alike: bool, spares: bool) -> Iterator[str]:
+    """Who leads, whatever it runs; and that somebody can, also without those whom a quorum `spares`."""
     old, new = (next(one for one in items if isinstance(one, syntax.LeaderItem)) for items in (sides.old, sides.new))
     at = f" at {new.kind or old.kind}" if several else ""
     old = new if alike else old
@@ -287,7 +301,7 @@ def _claims(names: Names, sides: Sides, way: Way, several: bool, *, alike: bool)
     if way in (Way.ONCE, Way.NEVER):
         first = next(one.name for one in sides.new if isinstance(one, syntax.ProcessItem))
         kind = new.kind or old.kind or first
-        quorum = " with a quorum" + (f" of {kind}" if several else "") if _asks_for_quorum(sides) else ""
+        quorum = " with a quorum" + (f" of {kind}" if several else "") if spares else ""
         yield f"recovers {SOMEBODY_CAN_LEAD}{quorum}: exists n in {kind}: n.{names.leads}()"
 
 

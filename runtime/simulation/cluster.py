@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from random import Random
 from typing import Any
 
 from oneleader.runtime.config import FOUNDERS
+from oneleader.runtime.inheriting import taking_over
 from oneleader.runtime.process import Everyone, Name, Process, Timer
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.simulation.loop import VirtualLoop
+from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
 from oneleader.runtime.steps import Impossible
 
@@ -44,6 +47,10 @@ class Member:
     starts: int = 0
     elected_before: int = 0
     """How often it has begun to lead in the runs that have ended."""
+    other: Process[Any, Any] | None = None
+    """What it runs after a change of its spec."""
+    is_gone: bool = False
+    """Whether it never starts again."""
 
     @property
     def elected(self) -> int:
@@ -68,7 +75,7 @@ class Cluster:
     def start(self, name: Name) -> None:
         """Starts a process that is down, from what it has on disk; one that has stopped for good, anew."""
         member = self.members[name]
-        if member.replica is not None and member.replica.failure is None:
+        if member.is_gone or (member.replica is not None and member.replica.failure is None):
             return
         self.kill(name)
         member.disk.cut = None
@@ -130,11 +137,25 @@ class Cluster:
                     delay = self.network.link.delay(self.network.random)
                     self.loop.call_later(delay, self._told, other, other.replica, name)
 
+    def change(self, name: Name) -> None:
+        """Ends a process, and lets it run the other spec from its next start on, with what that makes of its disk."""
+        member = self.members[name]
+        assert member.other is not None and member.other.predecessor is not None
+        self.kill(name)
+        before = member.other.predecessor
+        member.process, member.other = member.other, member.process
+        taken = taking_over(member.process, before, name, self.everyone)
+        member.disk.fields, member.disk.before = taken(member.disk.fields), taken(member.disk.before)
+
+    @cached_property
+    def operator(self) -> Operator:
+        return Operator(self)
+
     def ask(self, name: Name, what: str, *arguments: Any) -> None:
         """A service asks its process for an input or an action."""
         member = self.members[name]
         replica = member.replica
-        if replica is not None:
+        if replica is not None and (member.other is None or replica.may_be_asked(what, arguments)):
             member.loop.happens(lambda: member.replica is replica and replica.ask(what, *arguments))
 
     def _told(self, member: Member, replica: Replica, died: Name) -> None:
@@ -176,28 +197,33 @@ def cluster_of(
     *,
     lies: bool = False,
     started: bool = True,
+    founders: int | None = None,
+    others: Mapping[str, Process[Any, Any]] | None = None,
 ) -> Cluster:
     """A cluster with so many processes of each kind, all of them started unless that is not wanted. `timers` are
     durations in seconds instead of the spec's; `latency` draws how long a store takes, `rates` at what rate a clock
-    runs; disks may lie."""
+    runs; disks may lie. Where members change, the first so many are `founders`, or all. `others` are what processes
+    run after a change of their spec."""
     random = Random(seed)
     loop = VirtualLoop()
     network = Network(loop, Random(random.getrandbits(64)), link)
     everyone = {kind: frozenset(range(sizes[kind])) for kind in processes}
     for kind, process in processes.items():
         if process.founders is not None:
-            everyone[FOUNDERS] = everyone[kind]
+            everyone[FOUNDERS] = everyone[kind] if founders is None else frozenset(range(founders))
+
+    def tuned(process: Process[Any, Any]) -> Process[Any, Any]:
+        given = {name: Timer(name, *times) for name, times in (timers or {}).items() if name in process.timers}
+        return replace(process, timers={**process.timers, **given})
+
     members = {}
     for kind, process in processes.items():
-        tuned = {
-            name: Timer(name, *timers[name]) if timers is not None and name in timers else timer
-            for name, timer in process.timers.items()
-        }
+        other = None if others is None else tuned(others[kind])
         for number in range(sizes[kind]):
             name = Name(kind, number)
             own = Random(random.getrandbits(64))
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
-            members[name] = Member(name, replace(process, timers=tuned), disk, ProcessLoop(loop, rates(own)))
+            members[name] = Member(name, tuned(process), disk, ProcessLoop(loop, rates(own)), other=other)
     cluster = Cluster(seed, loop, network, members, everyone, seen=seen)
     if started:
         cluster.start_all()

@@ -31,6 +31,9 @@ class Fault(Enum):
     FORGET = "cut the power and forget the last store of"
     """Where disks lie; else as KILL."""
     WIPE = "kill and wipe the disk of"
+    CHANGE_MEMBER = "add or remove"
+    REPLACE = "lose the disk of, and replace"
+    CHANGE_SPEC = "kill and change the spec of"
     ASK = "ask"
     """For an input or an action of the protocol, as the service does."""
 
@@ -54,6 +57,9 @@ Schedule = tuple[Happening, ...]
 DEADLY = frozenset({Fault.KILL, Fault.BEFORE_STORE, Fault.AFTER_STORE, Fault.FORGET, Fault.WIPE})
 MENDS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
+    Fault.CHANGE_SPEC: (Fault.START,),
+    Fault.CHANGE_MEMBER: (),
+    Fault.REPLACE: (),
     Fault.PAUSE: (Fault.RESUME,),
     Fault.SEPARATE: (Fault.HEAL,),
     Fault.CUT: (Fault.HEAL,),
@@ -133,6 +139,12 @@ def happen(cluster: Cluster, one: Happening) -> None:
         case Fault.WIPE, (name,):
             cluster.kill(name)
             cluster.members[name].disk.fields = {}
+        case Fault.CHANGE_SPEC, (name,):
+            cluster.change(name)
+        case Fault.CHANGE_MEMBER, (name,):
+            cluster.operator.change(name)
+        case Fault.REPLACE, (name,):
+            cluster.operator.replace(name)
         case Fault.ASK, (name,):
             cluster.ask(name, one.asked, *one.arguments)
         case Fault.BEFORE_STORE, (name,):

@@ -19,16 +19,15 @@ import sys
 import tempfile
 import time
 from collections.abc import AsyncIterator, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 
+from tests.chaos.changing import Changing
 from tests.chaos.disks import Images, Limits, NoImages, Sound
 from tests.chaos.faults import Disks, Network
 from tests.chaos.judgement import Figures, judged
 from tests.chaos.leftovers import remove_leftovers, run_name
-from tests.chaos.members import SPEC as CHANGING
-from tests.chaos.members import emitted
 from tests.chaos.namespaces import Namespaces, NoNamespaces
 from tests.chaos.proxy import Proxies
 from tests.chaos.world import APPLICATION, World
@@ -49,7 +48,7 @@ class Request:
     disks: str = "auto"
     application: Sequence[str] = APPLICATION
     members: bool = False
-    """Whether they change, with three at first."""
+    """Whether they change, and their spec, with three at first; `nodes` says on how many hosts."""
 
 
 @contextlib.asynccontextmanager
@@ -111,9 +110,8 @@ async def suffer(request: Request) -> World:
     with disks_of(request, random) as disks:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
-            world = World(request.folder, request.nodes, random, network, disks, request.application)
-            if request.members:
-                world = replace(world, application=emitted(request.folder), founders=3, spec=CHANGING)
+            kind = Changing if request.members else World
+            world = kind(request.folder, request.nodes, random, network, disks, request.application)
             try:
                 await world.open()
                 await world.suffer(request.seconds, stop)
@@ -125,6 +123,10 @@ async def suffer(request: Request) -> World:
 def report(request: Request, world: World, found: Figures) -> str:
     """What happened, in lines."""
     faults = ", ".join(f"{name} {count}" for name, count in sorted(world.faults.items()))
+    changes = []
+    if isinstance(world, Changing):
+        done = ", ".join(f"{name} {count}" for name, count in world.changes.items())
+        changes = [f"members: {len(world.ever)} nodes, in {found.electorates} different sets; {done}"]
     return "\n".join(
         (
             f"seed {request.seed}, {request.nodes} nodes, {world.seconds:.0f} s",
@@ -133,7 +135,7 @@ def report(request: Request, world: World, found: Figures) -> str:
             f"elections: {found.elections} won, and {found.tokens} of the tokens written with",
             f"writes: {found.accepted} accepted, {found.rejected} rejected",
             f"traces: {found.steps} steps validated, {found.inferred} inferred",
-            *([f"members: {found.electorates} different sets of them"] if request.members else []),
+            *changes,
         )
     )
 
@@ -142,7 +144,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=3600.0)
     parser.add_argument("--nodes", type=int, default=3)
-    parser.add_argument("--members", action="store_true", help="let them change, of three at first; best with 5 nodes")
+    parser.add_argument(
+        "--members", action="store_true", help="change members and spec; best with --nodes 5, the hosts"
+    )
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--network", choices=NETWORKS, default="auto")
     parser.add_argument("--disks", choices=DISKS, default="auto")
@@ -150,6 +154,8 @@ def main() -> int:
         "--folder", type=Path, help="where all of it is left; else it is kept only if anything is wrong"
     )
     given = parser.parse_args()
+    if given.members and given.nodes < 3:
+        parser.error("--members: there are three at first")
     folder = (given.folder or Path(tempfile.mkdtemp(prefix="chaos-"))).resolve()
     folder.mkdir(parents=True, exist_ok=True)
     request = Request(folder, given.seconds, given.seed, given.nodes, given.network, given.disks, members=given.members)

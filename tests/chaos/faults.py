@@ -32,6 +32,10 @@ class Network(Protocol):
         """Where a node reaches each node, and itself listens."""
         ...
 
+    def address(self, node: int) -> str:
+        """Where all others reach a node that they are told of while they run."""
+        ...
+
     def command(self, node: int) -> list[str]:
         """What a node's command has to begin with."""
         ...

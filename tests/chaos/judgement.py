@@ -80,15 +80,20 @@ def _own(found: Figures, owners: dict[int, str], token: int, node: str, did: str
 def _judge_leaders(world: World, found: Figures, owners: dict[int, str]) -> None:
     """Who led by the protocol, whether the service was told or not."""
     members: set[frozenset[int]] = set()
-    for node in range(world.count):
+    for trace in _traces(world):
         led: set[int] = set()
-        for state in _states(world.trace(node)):
+        for state in _states(trace):
             members.add(frozenset(state.members))
             if state.role == "leader" and state.term not in led:
                 led.add(state.term)
-                _own(found, owners, state.term, f"node{node + 1}", "has led")
+                _own(found, owners, state.term, trace.stem, "has led")
         found.elections += len(led)
     found.electorates = len(members)
+
+
+def _traces(world: World) -> list[Path]:
+    """A node may have died before its first step."""
+    return [path for path in sorted(world.folder.glob("*.ndjson")) if path.stat().st_size]
 
 
 def _states(trace: Path) -> Iterator[_State]:
@@ -101,9 +106,7 @@ def _states(trace: Path) -> Iterator[_State]:
 
 
 def _judge_traces(world: World, found: Figures) -> None:
-    recorded = [world.trace(node) for node in range(world.count)]
-    traces = [str(path) for path in recorded if path.stat().st_size]  # a node may have died before its first step
-    command = [sys.executable, "-m", "oneleader", "validate-trace", str(world.spec), *traces]
+    command = [sys.executable, "-m", "oneleader", "validate-trace", *world.specs, *map(str, _traces(world))]
     done = subprocess.run([*command, "--json"], cwd=ROOT, capture_output=True, text=True, check=False)
     try:
         said = json.loads(done.stdout)

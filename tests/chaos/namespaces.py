@@ -95,6 +95,9 @@ class Namespaces:
     def addresses(self, node: int) -> list[str]:
         return [f"{_host(other)}:{PORT}" for other in range(self.count)]
 
+    def address(self, node: int) -> str:
+        return self.addresses(node)[node]
+
     def command(self, node: int) -> list[str]:
         return ["nsenter", f"--net=/run/netns/{self._inside(node)}"]
 

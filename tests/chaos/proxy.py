@@ -85,7 +85,8 @@ class Link:
 
 @dataclass
 class Proxies:
-    """A `faults.Network`: `links[one, other]` is how one node reaches the other."""
+    """A `faults.Network`: `links[one, other]` is how one node reaches the other, and `links[one, one]` how all reach
+    it that were told of it while they ran."""
 
     count: int
     random: Random
@@ -94,7 +95,7 @@ class Proxies:
     told = ("proxies on loopback, which lose whole connections, and no packets",)
 
     async def open(self) -> None:
-        pairs = [(one, other) for one in range(self.count) for other in range(self.count) if one != other]
+        pairs = [(one, other) for one in range(self.count) for other in range(self.count)]
         found = free_ports(self.count + len(pairs))
         self.ports = found[: self.count]
         self.links = {
@@ -105,6 +106,9 @@ class Proxies:
     def addresses(self, node: int) -> list[str]:
         ports = [self.ports[other] if other == node else self.links[node, other].port for other in range(self.count)]
         return [f"127.0.0.1:{port}" for port in ports]
+
+    def address(self, node: int) -> str:
+        return f"127.0.0.1:{self.links[node, node].port}"
 
     def command(self, node: int) -> list[str]:
         return []

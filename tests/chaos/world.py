@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
 import signal
 import subprocess
 import sys
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from random import Random
@@ -37,9 +38,6 @@ class World:
     network: Network
     disks: Disks
     application: Sequence[str] = APPLICATION
-    founders: int = 0
-    """Where members change, so many of the nodes are members at first."""
-    spec: Path = SPEC
     running: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
     pipes: dict[int, list[subprocess.Popen[bytes]]] = field(default_factory=dict)
     paused: set[int] = field(default_factory=set)
@@ -54,11 +52,22 @@ class World:
     def writes(self) -> Path:
         return self.folder / "writes.db"
 
+    @property
+    def specs(self) -> Sequence[str]:
+        """What traces are validated with."""
+        return (str(SPEC),)
+
+    def name(self, node: int) -> str:
+        return f"node{node + 1}"
+
     def trace(self, node: int) -> Path:
-        return self.folder / f"node{node + 1}.ndjson"
+        return self.folder / f"{self.name(node)}.ndjson"
 
     def log(self, node: int) -> Path:
-        return self.folder / f"node{node + 1}.log"
+        return self.folder / f"{self.name(node)}.log"
+
+    def module(self, node: int) -> Sequence[str]:
+        return self.application
 
     async def open(self) -> None:
         """Starts all nodes; of network and disks, that they are open is taken for granted."""
@@ -71,8 +80,8 @@ class World:
             return False
         await self.network.started(node)
         self.disks.prepare(node)
-        command = [*self.network.command(node), sys.executable, "-m", *self.application]
-        command += [str(self._configuration(node)), str(self.writes)]
+        command = [*self.network.command(node), sys.executable, "-m", *self.module(node)]
+        command += [str(self.configuration(node)), str(self.writes)]
         with contextlib.ExitStack() as files:
             error: IO[bytes] = files.enter_context(self.log(node).open("ab"))
             out: IO[bytes] = files.enter_context(self.trace(node).open("ab"))
@@ -91,15 +100,17 @@ class World:
         self.starts += 1
         return True
 
-    def _configuration(self, node: int) -> Path:
-        path = self.folder / f"node{node + 1}.toml"
+    def configuration(self, node: int) -> Path:
+        return self.configure(node, {self.name(n): where for n, where in enumerate(self.network.addresses(node))})
+
+    def configure(self, node: int, members: Mapping[str, str], founders: Sequence[str] = ()) -> Path:
+        path = self.folder / f"{self.name(node)}.toml"
         trace = "" if self.disks.pipes else f'trace = "{self.trace(node)}"\n'
-        names = ", ".join(f'"node{number}"' for number in range(1, self.founders + 1))
-        founders = f"founders = [{names}]\n" if self.founders else ""
-        members = "".join(f'node{n} = "{where}"\n' for n, where in enumerate(self.network.addresses(node), 1))
+        founded = f"founders = {json.dumps(founders)}\n" if founders else ""
+        listed = "".join(f'{name} = "{where}"\n' for name, where in members.items())
         path.write_text(
-            f'cluster = "chaos"\nnode = "node{node + 1}"\nstate = "{self.disks.state(node)}"\ninsecure = true\n'
-            f'{trace}{founders}[members]\n{members}[timers]\nelection = "150 ms .. 300 ms"\nheartbeat = "50 ms"\n',
+            f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.disks.state(node)}"\ninsecure = true\n'
+            f'{trace}{founded}[members]\n{listed}[timers]\nelection = "150 ms .. 300 ms"\nheartbeat = "50 ms"\n',
             encoding="utf-8",
         )
         return path
@@ -132,7 +143,7 @@ class World:
                 self.stores_failed += 1
             else:
                 said = self.log(node).read_text(encoding="utf-8", errors="replace").splitlines()[-TOLD_LINES:]
-                self.problems.append("\n  ".join([f"node{node + 1} has ended with status {status}:", *said]))
+                self.problems.append("\n  ".join([f"{self.name(node)} has ended with status {status}:", *said]))
             await self._ended(node)
 
     async def pause(self) -> bool:
@@ -167,12 +178,14 @@ class World:
             Fault("node paused", 2, self.pause),
             *self.network.faults(),
             *self.disks.faults(),
+            *self.more_faults(),
         ]
         weights = [fault.weight for fault in faults]
         mending = sum(weights)  # as often as anything goes wrong
         while time.monotonic() < began + seconds and not stop.is_set():
             await asyncio.sleep(self.random.expovariate(FAULTS_A_SECOND))
             await self.look()
+            await self.meanwhile()
             match self.random.choices(("fault", "mend", "start"), (mending, 0.3 * mending, 0.9 * mending))[0]:
                 case "fault":
                     (fault,) = self.random.choices(faults, weights)
@@ -184,9 +197,15 @@ class World:
                     self.resume(node)
                     await self.start(node)
         self.seconds = time.monotonic() - began
-        await self._settle()
+        await self.settle()
 
-    async def _settle(self) -> None:
+    def more_faults(self) -> list[Fault]:
+        return []
+
+    async def meanwhile(self) -> None:
+        """What is done between two faults."""
+
+    async def settle(self) -> None:
         await self.look()
         await self.mend()
         before = written(self.writes)

@@ -80,12 +80,14 @@ def test_nor_do_namespaces_and_full_disks(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_nor_do_members_that_change(tmp_path: Path) -> None:
+def test_nor_do_members_and_specs_that_change(tmp_path: Path) -> None:
     disks = "limits" if sys.platform == "linux" else "sound"
-    request = Request(tmp_path, 20.0, 1, nodes=5, network="proxy", disks=disks, members=True)
-    found = judged(asyncio.run(suffer(request)))
+    request = Request(tmp_path, 40.0, 1, nodes=5, network="proxy", disks=disks, members=True)
+    world = asyncio.run(suffer(request))
+    found = judged(world)
     assert found.problems == []
     assert found.electorates > 1
+    assert world.faults["node restarted with the other spec"] > 0
 
 
 @pytest.mark.slow

@@ -152,3 +152,25 @@ def test_ctrl_c_ends_it_and_leaves_no_process() -> None:
     assert "Traceback" not in said
     with pytest.raises(ProcessLookupError):
         os.killpg(process.pid, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("more", "why"),
+    [
+        (("--faults", "members"), "members of this spec are fixed"),
+        (("--faults", "upgrade"), "--upgrades OLD"),
+        (("--faults", "kill", "--upgrades", "production"), "no node would change"),
+    ],
+)
+def test_what_cannot_change_is_told(more: tuple[str, ...], why: str) -> None:
+    done = run(RAFT, *more)
+    assert (done.returncode, why in done.stderr) == (2, True), done.stderr
+
+
+@pytest.mark.slow
+def test_nodes_change_their_spec_on_several_cores() -> None:
+    done = run("production", "--upgrades", RAFT, "--runs", "2", "--jobs", "2", "--json")
+    said = json.loads(done.stdout)
+    VALIDATOR.validate(said)
+    assert (done.returncode, said["changes_of_spec"] > 0) == (0, True)

@@ -12,8 +12,9 @@ from typing import Any
 import msgspec
 import pytest
 
+from oneleader.codegen.python.loaded import loaded
 from oneleader.codegen.python.package import package_of
-from oneleader.runtime.inheriting import beside_of, inherited
+from oneleader.runtime.inheriting import beside_of, inherited, taking_over
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.storage import ForeignState, Identity, Storage, StorageFailed
 from oneleader.spec.identity import spec_names
@@ -22,6 +23,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.succession import begun_from, succession
 from oneleader.spec.typecheck import check, load
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
+from tests.successor import SPEC, successor
 
 ME, EVERYONE, SIZES = Name("node", 0), {"node": frozenset(range(3))}, {"node": 3}
 OLD = Identity("votes", spec_names(protocol(VOTES)), "blue", SIZES, ME)
@@ -62,6 +64,14 @@ def test_it_goes_on_with_what_the_other_one_promised(tmp_path: Path, process: Pr
     assert opened(tmp_path / "state", process) == {"term": 7, "choice": 2}  # its own by now
     with pytest.raises(ForeignState, match="holds the state of another protocol"):
         Storage.open(tmp_path / "state", OLD)
+
+
+def test_founders_are_members_still_where_no_change_was_ever_stored(tmp_path: Path) -> None:
+    old, new = load(SPEC)[0], load(successor(tmp_path))[0]
+    with loaded(new, {one.name: one.text for one in package_of(new, follows=(succession(old, new), True))}) as modules:
+        process = modules["node"].PROCESS
+        taken = taking_over(process, process.predecessor, ME, {**EVERYONE, "founders": frozenset({0, 1})})
+        assert taken({"term": b"\x07"}) == {"term": b"\x07"}
 
 
 def test_who_has_promised_nothing_has_nothing(tmp_path: Path, process: Process[Any, Any]) -> None:

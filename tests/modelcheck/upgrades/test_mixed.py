@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from oneleader.modelcheck.upgrades.changing import Way
@@ -10,6 +12,7 @@ from oneleader.spec.shipped import shipped
 from oneleader.spec.succession import Unrelated
 from oneleader.spec.typecheck import load
 from tests.modelcheck.upgrades.specs import ASKS_FIRST, VOTES, protocol
+from tests.successor import SPEC, successor
 
 
 def text(old: str, new: str, way: Way = Way.ONCE) -> str:
@@ -107,3 +110,17 @@ def test_what_cannot_stand_side_by_side_is_refused_with_the_mend(before: str, af
 def test_shipped_specs_stand_beside_themselves(name: str) -> None:
     spec, _ = load(shipped()[name])
     mixed(spec, spec, World(), Way.FREELY)
+
+
+def test_specs_whose_members_change_stand_side_by_side(tmp_path: Path) -> None:
+    """Each has a quorum of its own; and the new one is called as something of the language is."""
+    old, new = (protocol(path.read_text(encoding="utf-8")) for path in (SPEC, successor(tmp_path)))
+    cluster = mixed(old, new, World(within="4 nodes, 3 founders, term <= 1, version <= 1"), Way.ONCE)
+    assert "recovers somebody_can_lead: " in cluster.protocol.source.text
+    assert cluster.check.rows[0].founders == 3
+
+
+def test_members_change_in_both_or_in_neither() -> None:
+    founded = VOTES.replace("    leads: bool", "    durable members: set of node = founders\n    leads: bool")
+    with pytest.raises(Unrelated, match="members change in one of them only"):
+        mixed(protocol(VOTES), protocol(founded), World(), Way.ONCE)

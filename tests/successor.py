@@ -1,0 +1,32 @@
+"""A spec that takes the place of `production_members`, with a message and a durable variable of its own."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from oneleader.spec.shipped import shipped
+
+SPEC = shipped()["production_members"]
+CHANGES = {
+    "protocol production_members": "protocol successor",
+    "    timer election:": "    durable has_led: bool = false\n    timer election:",
+    "        role := leader\n": "        role := leader\n        has_led := true\n",
+    "message take_over(": "message behind(term: nat)\nmessage take_over(",
+    "\non yes(": (
+        "\non ask(t, c, v) from asker if t <= term and has_led:\n    send behind(term) to asker\n"
+        "\non behind(t) from ahead if t > term:\n    follow(t)\n"
+        "\non yes("
+    ),
+}
+"""Who has led tells a node that asks for a term that is over."""
+
+
+def successor(folder: Path) -> Path:
+    """Writes it into a folder."""
+    text = SPEC.read_text(encoding="utf-8")
+    for before, after in CHANGES.items():
+        assert text.count(before) == 1, before
+        text = text.replace(before, after)
+    path = folder / "successor.elect"
+    path.write_text(text, encoding="utf-8")
+    return path
