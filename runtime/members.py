@@ -51,6 +51,13 @@ async def answering(node: Node, state: Path) -> AsyncIterator[None]:
         yield
         return
 
+    closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+    answers: set[asyncio.Task[None]] = set()
+
+    def asked(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        answers.add(task := asyncio.create_task(answer(reader, writer)))
+        task.add_done_callback(answers.discard)
+
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         def say(text: str, status: int | None = None) -> None:
             writer.write(msgspec.json.encode(Said(text, status)) + b"\n")
@@ -58,7 +65,7 @@ async def answering(node: Node, state: Path) -> AsyncIterator[None]:
         gone = asyncio.ensure_future(_ends(reader, first := asyncio.get_running_loop().create_future()))
         changing = asyncio.ensure_future(_answered(electorate, node, first, say))
         try:
-            await asyncio.wait((gone, changing), return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait((gone, changing, closed), return_when=asyncio.FIRST_COMPLETED)
         finally:
             for task in (gone, changing):
                 task.cancel()
@@ -71,7 +78,7 @@ async def answering(node: Node, state: Path) -> AsyncIterator[None]:
             path.unlink()  # of a node that was killed: the state is locked, so there is no other
         before = os.umask(0o177)
         try:
-            server = await asyncio.start_unix_server(answer, path)
+            server = await asyncio.start_unix_server(asked, path)
         finally:
             os.umask(before)
     except OSError as problem:
@@ -84,6 +91,8 @@ async def answering(node: Node, state: Path) -> AsyncIterator[None]:
         finally:
             with contextlib.suppress(OSError):  # its disk may have failed
                 path.unlink()
+            closed.set_result(None)  # who waits is told, and does not hold the node up
+            await asyncio.gather(*answers)
 
 
 async def _ends(reader: asyncio.StreamReader, first: asyncio.Future[bytes]) -> None:

@@ -176,6 +176,11 @@ class Changing(World):
         state = self.disks.state(host)
         for file in state.parent.glob(f"{state.name}*"):
             file.unlink()
+        folder = os.open(state.parent, os.O_RDONLY)
+        try:
+            os.fsync(folder)  # or the files are back when the disk is pulled
+        finally:
+            os.close(folder)
 
     async def _newcomer(self, host: int) -> None:
         await self._lose_disk(host)

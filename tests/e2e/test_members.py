@@ -149,6 +149,20 @@ def test_a_newcomer_is_no_member_before_it_has_caught_up(command: tuple[str, ...
         assert "node4 is a member" in ask(cluster, 4, "add", "node4")
 
 
+def test_a_node_stops_quietly_while_a_command_waits(command: tuple[str, ...], tmp_path: Path) -> None:
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        asked, _ = eventually(cluster.leader, "a leader")
+        for number in (1, 2, 3):
+            eventually(lambda n=number: cluster.status(n), "a node that answers")
+        line = [*command, "members", str(cluster.file(asked)), "add", "node4", cluster.addresses[4]]
+        with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as waiting:
+            assert waiting.stdout is not None
+            waiting.stdout.readline()
+            assert cluster.stop() == [0, 0, 0]
+            assert "say the same again" in waiting.communicate(timeout=60)[1]
+    assert "Traceback" not in (tmp_path / f"node{asked}.log").read_text(encoding="utf-8")
+
+
 def test_a_member_is_removed_of_which_no_address_is_left(command: tuple[str, ...], tmp_path: Path) -> None:
     """As where its address was given to a newcomer, and then all were restarted."""
     with nodes(command, tmp_path, size=5, founders=3) as cluster:
