@@ -183,7 +183,13 @@ def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: P
             )
     if first is None:
         raise BadTrace("traces", 0, "there is none")
-    sizes = tuple(first.sizes[kind.name] for kind in protocol.kinds)
+    counts = dict(first.sizes)
+    if first.founders:  # a node may have been told of one that never ran
+        steps = (line for history in histories.values() for run in history.runs for line in run.steps)
+        for of, number in {one[:2] for line in steps for one in line.sent}:
+            if counts.get(of, MOST_PROCESSES) <= number < MOST_PROCESSES:
+                counts[of] = number + 1
+    sizes = tuple(counts[kind.name] for kind in protocol.kinds)
     order = {kind.name: position for position, kind in enumerate(protocol.kinds)}
     found = sorted(histories.values(), key=lambda history: (order[history.process.kind], history.process.number))
     return Traces(first.cluster, sizes, tuple(found), frozenset(first.founders) or None)

@@ -40,7 +40,7 @@ from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.extent import problems_of_size
 from oneleader.spec.fairness import Fairness
-from oneleader.spec.founders import founded
+from oneleader.spec.founders import founded, kind_of
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.protocol import (
     CHECKED_BY_EXPLORATION,
@@ -471,11 +471,15 @@ def answer_of(explorations: list[Exploration], coverage: Coverage) -> tuple[Answ
 
 
 def described_sizes(model: Model) -> str:
-    """`3 nodes`; `2 clients, 1 service`; `3 nodes with id 1, 3, 2`."""
-    return ", ".join(
+    """`3 nodes`; `2 clients, 1 service`; `3 nodes with id 1, 3, 2`; `5 nodes, 3 founders`."""
+    parts = [
         f"{size} {kind.name}{'' if size == 1 else 's'}{described_given(model, kind)}"
         for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)
-    )
+    ]
+    founding = next((one for kind in model.protocol.kinds for one in kind.variables if one.founders), None)
+    if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding)):
+        parts.append(f"{count} founder{'' if count == 1 else 's'}")
+    return ", ".join(parts)
 
 
 def described_given(model: Model, kind: ProcessKind) -> str:

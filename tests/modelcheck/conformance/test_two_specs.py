@@ -168,3 +168,16 @@ def test_a_step_whose_line_is_lost_wrote_to_those_whom_its_node_knew(letter: int
     received = line("receive", True, letter=letter, message=["call"], **{"from": ["node", 0]})
     files = hand_made(spec, "node", {"node": 3}, {0: [start], 2: [start, received]})
     assert (validate(spec, read_traces(files.items(), spec)).refusal is None) == is_one
+
+
+def test_a_node_may_write_to_a_newcomer_that_never_ran() -> None:
+    state = {"members": [0, 1], "called": False, "armed": []}
+    rung = {
+        "event": "ring",
+        "state": {**state, "called": True},
+        "sent": [["node", 1, 10, ["call"]], ["node", 4, 11, ["call"]]],
+    }
+    spec = protocol(CALLS)
+    files = hand_made(spec, "node", {"node": 2}, {0: [{"event": "start", "state": state, "letter": 10}, rung]})
+    files = changed(files, "node1.ndjson", 1, lambda header: header.update(founders=[0, 1]))
+    assert validate(spec, read_traces(files.items(), spec)).refusal is None

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.modelcheck.search.checks import Options, described_sizes, models_of
 from oneleader.modelcheck.upgrades.changing import Way
 from oneleader.modelcheck.upgrades.mixed import World, mixed
 from oneleader.spec.shipped import shipped
@@ -112,12 +113,13 @@ def test_shipped_specs_stand_beside_themselves(name: str) -> None:
     mixed(spec, spec, World(), Way.FREELY)
 
 
+@pytest.mark.slow
 def test_specs_whose_members_change_stand_side_by_side(tmp_path: Path) -> None:
     """Each has a quorum of its own; and the new one is called as something of the language is."""
     old, new = (protocol(path.read_text(encoding="utf-8")) for path in (SPEC, successor(tmp_path)))
     cluster = mixed(old, new, World(within="4 nodes, 3 founders, term <= 1, version <= 1"), Way.ONCE)
     assert "recovers somebody_can_lead: " in cluster.protocol.source.text
-    assert cluster.check.rows[0].founders == 3
+    assert described_sizes(models_of(cluster.protocol, cluster.check, Options())[0]) == "4 nodes, 3 founders"
 
 
 def test_members_change_in_both_or_in_neither() -> None:
