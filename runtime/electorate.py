@@ -174,7 +174,7 @@ class Electorate:
             taken = next((other for other, its in self._settings.addresses.items() if its == where), one)
             if taken == gone == self._settings.me:
                 raise CannotChange(f"{gone} runs at {where} still, and it is who was asked: stop it, and ask another")
-            if taken == gone:
+            if taken == gone or (taken != one and self._is_gone(taken)):
                 self._place(taken, None)
             elif taken != one:
                 raise CannotChange(f"{taken} is at {where}: remove it first, or replace it")
@@ -194,6 +194,11 @@ class Electorate:
         told(_planned(f"{one} is to go", left))
         await self._change(one, stays=False, told=told)
         self._place(one, None)
+        self._takes_part()  # its disk may have failed at that
+
+    def _is_gone(self, one: Name) -> bool:
+        """Whether an address is left over: of a newcomer that never came, or of a member that has gone."""
+        return one != self._settings.me and one not in self.members() and self._transport.trouble(one) is not None
 
     def _takes_part(self) -> None:
         if self._replica.failure is not None:

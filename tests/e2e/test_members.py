@@ -135,18 +135,19 @@ def test_what_cannot_be_done_is_said(command: tuple[str, ...], tmp_path: Path) -
 
 
 def test_a_newcomer_is_no_member_before_it_has_caught_up(command: tuple[str, ...], tmp_path: Path) -> None:
+    """And the address of one that never came is free for another."""
     with nodes(command, tmp_path, size=4, founders=3) as cluster:
         asked, _ = eventually(cluster.leader, "a leader")
-        line = [*command, "members", str(cluster.file(asked)), "add", "node4", cluster.addresses[4]]
+        line = [*command, "members", str(cluster.file(asked)), "add", "node5", cluster.addresses[4]]
         with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as waiting:
             assert waiting.stdout is not None
             said = [waiting.stdout.readline() for _ in range(2)]
             waiting.send_signal(signal.SIGINT)
-            assert (waiting.wait(60), "node4 has to run before it is a member" in said[1]) == (130, True)
+            assert (waiting.wait(60), "node5 has to run before it is a member" in said[1]) == (130, True)
         assert members(cluster, asked) == ["node1", "node2", "node3"]
         cluster.start(4)
         eventually(lambda: cluster.status(4), "a node that answers")
-        assert "node4 is a member" in ask(cluster, 4, "add", "node4")
+        assert "node4 is a member" in ask(cluster, asked, "add", "node4", cluster.addresses[4])
 
 
 def test_a_node_stops_quietly_while_a_command_waits(command: tuple[str, ...], tmp_path: Path) -> None:
