@@ -105,8 +105,8 @@ def test_the_example_is_a_configuration(change: Any, tmp_path: Path) -> None:
 
 def test_the_example_has_every_setting_with_its_default() -> None:
     shown = tomllib.loads(_uncommented(RAFT["node.example.toml"]))
-    # What stands instead of members stands in a sentence.
-    assert set(shown) | {"coordination"} == {field.encode_name for field in msgspec.structs.fields(Config)}
+    # What stands instead of members stands in a sentence; founders are shown where a spec has them.
+    assert set(shown) | {"coordination", "founders"} == {field.encode_name for field in msgspec.structs.fields(Config)}
     assert (shown["hints"], shown["insecure"]) == (True, False)
     for timer in PROCESS.timers.values():
         assert timer.name in shown["timers"]
