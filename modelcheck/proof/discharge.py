@@ -36,6 +36,9 @@ from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT, Said, alone, as
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, disjoint_quorums
 
 Tell = Callable[[str], None]
+Needs = Mapping[tuple[str, str], tuple[str, ...]]
+"""By the name of a step, which is empty where a goal is about states, and by the goal: clauses that seem to be
+enough."""
 
 FIRST_SECONDS = 2.0
 """So long each question about any number of processes is looked at first. For those that are left, it mostly helps more
@@ -188,7 +191,12 @@ def _not_covered(problem: Unprovable) -> str:
 
 
 def discharge(
-    settings: Mapping[int | None, Setting], clauses: tuple[str, ...], seconds: float, processes: int, tell: Tell
+    settings: Mapping[int | None, Setting],
+    clauses: tuple[str, ...],
+    seconds: float,
+    processes: int,
+    tell: Tell,
+    needs: Needs | None = None,
 ) -> tuple[SizeProof, ...]:
     """The obligations of each size, answered. `seconds` is the limit of each question. Raises NoSolver."""
     asked = [_Asked(size, setting, clauses) for size, setting in settings.items()]
@@ -197,7 +205,10 @@ def discharge(
     found: dict[int | None, SizeProof] = {}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     with asking(processes) as pool:
-        ask, soon = Ask(pool, seconds), Ask(pool, min(seconds, FIRST_SECONDS))
+        ask = Ask(pool, seconds)
+        soon = Ask(pool, min(seconds, FIRST_SECONDS)) if needs is None else ask
+        if needs is not None and covered:
+            uses.update(_advised(covered[0], needs))
         for one in covered:
             try:
                 made = found[one.size] = _answered(soon if one.size is None and covered[1:] else ask, one, uses)
@@ -217,6 +228,21 @@ def discharge(
             tell(f"{described(one.setting)}: {refusals[one.size]}")
             found[one.size] = SizeProof(one.size, described(one.setting), (), refusals[one.size])
     return tuple(found[size] for size in settings)
+
+
+def _advised(size: _Asked, needs: Needs) -> Used:
+    """The clauses that a search has needed, with all that is taken for granted. What keeps quorums apart is given in
+    full."""
+    found: Used = {}
+    for one in size.obligations:
+        granted = [held.name for held in one.hypotheses if held.name not in size.clauses]
+        apart = {held.name for held in one.hypotheses if only_denies_quorums(held.formula)}
+        found[one.name] = {}
+        for goal in one.goals:
+            named = (*needs.get((one.unit.name if one.unit is not None else "", goal.name), ()), goal.name)
+            whole = (name + EVERYWHERE * (name in apart) for name in dict.fromkeys(named) if name in size.clauses)
+            found[one.name][goal.name] = (*granted, *whole)
+    return found
 
 
 def _again(ask: Ask, covered: Sequence[_Asked], found: Mapping[int | None, SizeProof]) -> SizeProof:

@@ -7,14 +7,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from oneleader.modelcheck.proof.discharge import SizeProof, discharge, is_hopeless, quorums_apart
+from oneleader.modelcheck.proof.discharge import Needs, SizeProof, discharge, is_hopeless, quorums_apart
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, RECORDED, Claim
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED, goals_of, step_goals_of
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
 from oneleader.modelcheck.proof.find.candidates import Candidate
 from oneleader.modelcheck.proof.find.deadline import Deadline, OutOfTime, within
+from oneleader.modelcheck.proof.find.facts.lemmas import passes_values_on
+from oneleader.modelcheck.proof.find.facts.questions import Part
+from oneleader.modelcheck.proof.find.facts.search import related
 from oneleader.modelcheck.proof.find.search import ALL_SIZES, SIZES, WORST, Found, infer, on_any_network
-from oneleader.modelcheck.proof.prose.clause_prose import Worded, worded, worded_claim
+from oneleader.modelcheck.proof.prose.clause_prose import Worded, worded, worded_claim, worded_part
 from oneleader.modelcheck.proof.scope import (
     ANY,
     Assumptions,
@@ -154,7 +157,42 @@ def _proof(
         own = _with_own(protocol, wanted, assumptions, tell, known)
         if own.shown:
             return own
-    return _searched(protocol, wanted, settings, assumptions, tell, known)
+    until = within(wanted.search_seconds)
+    by_facts = _by_facts(protocol, wanted, assumptions, tell) if passes_values_on(protocol) else None
+    if by_facts is not None and _is_all_there_is(by_facts):
+        return by_facts
+    searched = _searched(protocol, wanted, settings, assumptions, tell, known, until)
+    return searched if by_facts is None else _best([by_facts], searched)
+
+
+def _by_facts(protocol: Protocol, wanted: Wanted, assumptions: Assumptions, tell: Tell) -> Proof | None:
+    """With an invariant that speaks of all that messages carry, if one is found in half of the time."""
+    if protocol.timed or not (assumptions.network.is_growing_set or holds_on_any_network(protocol, assumptions)):
+        return None
+    under = assumptions if assumptions.network.is_growing_set else replace(assumptions, network=WORST)
+    tell("looking for an inductive invariant that says where values come from")
+    try:
+        found = related(_settings(protocol, under), singletons(protocol), tell, within(wanted.search_seconds / 2))
+    except (OutOfTime, Unprovable):
+        return None
+    if found is None:
+        return None
+    taken, words = {p.name for p in protocol.properties}, {}
+    for part in found.parts:
+        if not isinstance(part, str):
+            words[part] = replace(worded_part(protocol, taken, part), without=under.without)
+            taken.add(words[part].name)
+
+    def named(*parts: Part) -> tuple[str, ...]:
+        return tuple(one if isinstance(one, str) else words[one].name for one in parts)
+
+    whole, clauses = with_clauses(protocol, tuple(words.values())), named(*found.parts)
+    needs = {(step, named(goal)[0]): named(*parts) for (step, goal), parts in found.needs.items()}
+    sizes = _sizes(whole, list(clauses), wanted, under, tell, needs)
+    said = tuple(words.values())
+    return Proof(
+        protocol, whole, clauses, said, sizes, z3_version(), under.network, under.faults, _missing(sizes), under.without
+    )
 
 
 def _setting(protocol: Protocol, size: int | None, assumptions: Assumptions) -> Setting:
@@ -174,6 +212,7 @@ def _searched(
     assumptions: Assumptions,
     tell: Tell,
     known: tuple[str, ...],
+    until: Deadline,
 ) -> Proof:
     """With an invariant that is looked for."""
     first = settings[ALL_SIZES[0]]
@@ -202,7 +241,6 @@ def _searched(
 
     last: Proof | None = None  # of an invariant that only lacks the solver's time
     unproved: Found | None = None
-    until = within(wanted.search_seconds)
     anywhere = settings if network.is_growing_set else on_any_network(settings)
     rounds = [(settings, 0), (anywhere, 1)]
     if anywhere is not settings:
@@ -430,10 +468,15 @@ def _lines_up(span: Span, lines: int) -> Span:
 
 
 def _sizes(
-    protocol: Protocol, clauses: list[str], wanted: Wanted, assumptions: Assumptions, tell: Tell
+    protocol: Protocol,
+    clauses: list[str],
+    wanted: Wanted,
+    assumptions: Assumptions,
+    tell: Tell,
+    needs: Needs | None = None,
 ) -> tuple[SizeProof, ...]:
     settings = {size: _setting(protocol, size, assumptions) for size in wanted.sizes}
-    return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, tell)
+    return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, tell, needs)
 
 
 def statement(proof: Proof) -> tuple[str, ...]:

@@ -30,13 +30,16 @@ def require_solvers() -> None:
     incremental(())
 
 
-def incremental(clauses: Sequence[tuple[int, ...]]) -> Any:
+GLUCOSE = "glucose4"
+
+
+def incremental(clauses: Sequence[tuple[int, ...]], name: str = GLUCOSE) -> Any:
     """A SAT solver that holds some clauses, takes more, and solves under assumptions. Raises NoSolver."""
     try:
         from pysat.solvers import Solver
     except ImportError as missing:
         raise NoSolver("python-sat") from missing
-    return Solver(name="glucose4", bootstrap_with=[list(clause) for clause in clauses], incr=True)
+    return Solver(name=name, bootstrap_with=[list(clause) for clause in clauses], incr=name == GLUCOSE)
 
 
 def solved(solver: Any, assumptions: Sequence[int] = ()) -> bool:

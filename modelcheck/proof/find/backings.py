@@ -45,12 +45,12 @@ def backings_of(protocol: Protocol, told: set[Thing], effort: int) -> list[Expre
     for definition in protocol.definitions:
         if definition.kind is None and definition.name.partition(":")[0] == "quorum":
             found += _behind_leaders(protocol, definition, told)
-        if effort > 0 and _is_about_a_set(definition):
+        if effort > 0 and is_about_a_set(definition):
             found += _behind_others(protocol, definition, told)
     return found
 
 
-def _is_about_a_set(definition: Definition) -> bool:
+def is_about_a_set(definition: Definition) -> bool:
     asked = [isinstance(one.type, SetType) for one in definition.parameters]
     return definition.kind is None and definition.body.type == BOOL and asked == [True]
 

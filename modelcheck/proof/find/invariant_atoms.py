@@ -148,7 +148,7 @@ def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
         if is_number(of)
     ]
     terms = [*(_Number(local, (local,), lambda _, v: v[0]) for local in numbers), *places]
-    compared = sorted(_compared_with(protocol))
+    compared = sorted(compared_with(protocol))
     literals = [_literal(value) for value in compared]
     for value in dict.fromkeys(one.forgotten for one in places if one.forgotten not in (None, *compared)):
         assert value is not None
@@ -202,7 +202,7 @@ def _comparing(comparison: Comparison, one: _Number, other: _Number, cut: int, s
     return lambda s, v: first(s, v[:cut]) < second(s, v[cut:])
 
 
-def _compared_with(protocol: Protocol) -> set[int]:
+def compared_with(protocol: Protocol) -> set[int]:
     """The numbers that handlers compare with."""
     found = set()
     for part in nodes((protocol.handlers, protocol.procedures, protocol.definitions)):

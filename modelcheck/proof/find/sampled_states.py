@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import random
+from dataclasses import replace
 
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.search.beginnings import drawn_beginnings
 from oneleader.modelcheck.semantics.model import Model, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import Offer, initial, offers
 
@@ -11,6 +14,14 @@ WALK = 40
 """Steps of one walk at most."""
 UNUSUAL = 0.1
 """How often a step is drawn from all, so that what is rare happens, too."""
+BEGINNINGS = 10
+"""So many ways to begin, at most, are looked at with each size."""
+
+
+def beginnings_of(setting: Setting) -> tuple[Model, ...]:
+    """The model, in some of the ways in which it may begin."""
+    begun = drawn_beginnings(setting.protocol, setting.model.sizes, BEGINNINGS)
+    return tuple(replace(setting.model, given=one) for one in begun)
 
 
 def walks(model: Model, wanted: int, seed: int = 0) -> tuple[State, ...]:

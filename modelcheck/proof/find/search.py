@@ -22,11 +22,9 @@ from oneleader.modelcheck.proof.find.houdini import Search, inductive_in_all, pr
 from oneleader.modelcheck.proof.find.lacking import Lacking, lacking
 from oneleader.modelcheck.proof.find.nearness import near, spoken_of
 from oneleader.modelcheck.proof.find.pool import Pool
-from oneleader.modelcheck.proof.find.sampled_states import walks
+from oneleader.modelcheck.proof.find.sampled_states import beginnings_of, walks
 from oneleader.modelcheck.proof.parallel import forked
-from oneleader.modelcheck.search.beginnings import drawn_beginnings
 from oneleader.modelcheck.semantics.evaluate import evaluate, scope_of
-from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.lint import nodes
 from oneleader.spec.protocol import (
     IN_EVERY_STATE,
@@ -57,8 +55,6 @@ THINNING_SECONDS = 60.0
 """So long an invariant is made smaller. What is left over costs the proof some time, and the reader more."""
 WEAKENED = 400
 """So many clauses at most are made of those that turned out not to be inductive, where the others are not enough."""
-BEGINNINGS = 10
-"""So many ways to begin, at most, are looked at with each size."""
 TOLD = 80
 """So many states of each size, in which somebody has led, refute what may be said of who stands behind a leader."""
 
@@ -232,7 +228,7 @@ def _candidates(
 
     def looked_at(size: int) -> tuple[list[list[int]], list[bool]]:
         """What the states of one size say: the rows of each shape, and which quorums they do not refute."""
-        models = _models(settings[size])
+        models = beginnings_of(settings[size])
         seen = [(model, state) for model in models for state in walks(model, SAMPLES[size] // len(models) + 1)]
         samples = tuple(sample_of(model, state) for model, state in seen)
         counts = {kind: number or 0 for kind, number in settings[size].size.items()}
@@ -256,12 +252,6 @@ def _candidates(
         tell(f"{len(more)} candidates over {len(shape.atoms)} atoms, refuted by none of {len(rows)} samples")
         found += more
     return found
-
-
-def _models(setting: Setting) -> tuple[Model, ...]:
-    """The model, in some of the ways in which it may begin."""
-    begun = drawn_beginnings(setting.protocol, setting.model.sizes, BEGINNINGS)
-    return tuple(replace(setting.model, given=one) for one in begun)
 
 
 def _awaits(one: Candidate | Claim) -> bool:

@@ -90,8 +90,7 @@ def _role(supposed: list[Phrase], follows: Phrase, unless: str) -> Role:
     brief = _named([one.short for one in supposed[:1]], follows.short)
     return Role(
         text,
-        tuple(dict.fromkeys(_cut(name) for name in (whole, brief, slug(text)) if len(name) <= LONGEST))
-        or (_cut(brief),),
+        tuple(dict.fromkeys(cut(name) for name in (whole, brief, slug(text)) if len(name) <= LONGEST)) or (cut(brief),),
     )
 
 
@@ -106,7 +105,7 @@ def slug(text: str) -> str:
     return f"clause_{name}" if name[0].isdigit() else name
 
 
-def _cut(name: str) -> str:
+def cut(name: str) -> str:
     """A name that is not too long, whole words only."""
     while len(name) > LONGEST and "_" in name.strip("_"):
         name = name.rpartition("_")[0]

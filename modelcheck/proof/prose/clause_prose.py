@@ -7,9 +7,12 @@ from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, RECORDED
 from oneleader.modelcheck.proof.find.candidates import Candidate
+from oneleader.modelcheck.proof.find.facts.frames import Clause
+from oneleader.modelcheck.proof.find.facts.lemmas import Lemma
 from oneleader.modelcheck.proof.prose.clause_names import Role, role_of, role_of_backing
 from oneleader.modelcheck.proof.prose.clause_order import arranged
 from oneleader.modelcheck.proof.prose.clause_text import Writer
+from oneleader.modelcheck.proof.prose.fact_names import role_of_part
 from oneleader.spec.format import format_source
 from oneleader.spec.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
 from oneleader.spec.protocol import Expression, FaultKind, Protocol
@@ -46,6 +49,16 @@ def worded_claim(protocol: Protocol, taken: Collection[str], expression: Express
     """A clause about who stands behind a leader."""
     role = role_of_backing(protocol, expression)
     return Worded(_free(role, taken), role.text, Writer(protocol).renamed(expression))
+
+
+def worded_part(protocol: Protocol, taken: Collection[str], part: Clause | Lemma) -> Worded:
+    """A clause of facts, or a lemma."""
+    role = role_of_part(part)
+    return Worded(_free(role, {*taken, *_names_in(protocol)}), role.text, Writer(protocol).renamed(part.expression))
+
+
+def _names_in(protocol: Protocol) -> set[str]:
+    return {one.name for one in protocol.messages} | {one.name for kind in protocol.kinds for one in kind.variables}
 
 
 def _free(role: Role, taken: Collection[str]) -> str:
