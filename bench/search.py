@@ -14,7 +14,11 @@ from typing import Any
 
 from bench.measure import ROOT, run_process
 from oneleader.modelcheck.analysis.reductions import ALL, reductions_of
-from oneleader.modelcheck.native.engine import NativeSearch, explorer
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.engine import NativeSearch, compiled
+from oneleader.modelcheck.native.part import in_parts
+from oneleader.modelcheck.parts.search import PartedSearch, Spread
+from oneleader.modelcheck.parts.team import Here
 from oneleader.modelcheck.search.checks import Options, models_of
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.spec.overrides import check_from, faults_from
@@ -40,6 +44,8 @@ class Task:
     threads: int = 1
     seconds: float = 0.0
     memory_bytes: int = 0
+    disk: str | None = None
+    """The folder from which it goes on where memory ends."""
 
 
 @dataclass(frozen=True)
@@ -59,6 +65,8 @@ class Searched:
     """Of one state in the table."""
     prepare_seconds: float
     """CPU seconds of parsing, analysing, emitting and loading; the C compiler's come on top."""
+    moved: int = 0
+    """Bytes read from files and written to them, where the system says (Linux)."""
 
 
 def search(task: Task, environment: Mapping[str, str] | None = None) -> Searched:
@@ -76,13 +84,18 @@ def search_here(task: Task) -> Searched:
     protocol, _ = load(ROOT / task.spec)
     faults = faults_from(task.faults, protocol, "--faults") if task.faults is not None else None
     model = models_of(protocol, check_from(task.within, protocol, "--within"), Options(faults=faults))[0]
-    native = explorer(model, reductions_of(model, frozenset(task.reductions)))
+    emitted = emit(model, reductions_of(model, frozenset(task.reductions)))
+    native = compiled(emitted if task.disk is None else in_parts(emitted))
     prepared = _cpu_seconds()
     limits = Limits(task.threads, task.memory_bytes, task.seconds, stop_at_violation=False)
     resident = _forget_peak()
-    before, started = _cpu_seconds(), time.perf_counter()
-    with NativeSearch(native, limits) as running:
-        outcome = running.run()
+    moved, before, started = _moved(), _cpu_seconds(), time.perf_counter()
+    if task.disk is None:
+        with NativeSearch(native, limits) as running:
+            outcome = running.run()
+    else:
+        with Here(task.threads) as team, PartedSearch(native, limits, Spread(team, Path(task.disk))) as parted:
+            outcome = parted.run()
     wall, cpu = time.perf_counter() - started, _cpu_seconds() - before
     return Searched(
         outcome.status.name.lower(),
@@ -95,7 +108,16 @@ def search_here(task: Task) -> Searched:
         max(_peak() - resident, 0),
         native.emitted.layout.words * 8,
         prepared,
+        _moved() - moved,
     )
+
+
+def _moved() -> int:
+    try:
+        lines = Path("/proc/self/io").read_text(encoding="ascii").splitlines()
+    except OSError:
+        return 0
+    return sum(int(line.split()[1]) for line in lines if line.startswith(("rchar", "wchar")))
 
 
 def _cpu_seconds() -> float:

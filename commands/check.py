@@ -17,14 +17,15 @@ from oneleader.commands.formats import CHART
 from oneleader.commands.kept_searches import done_with, opened
 from oneleader.commands.options.checking import CheckOptions, MutateOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.spreading import spread_of
 from oneleader.modelcheck.analysis.reductions import ALL, ALWAYS_ARMED, DEAD_MESSAGES, DEAD_VARIABLES, SYMMETRY
 from oneleader.modelcheck.search.blocked import with_what_stops_it
-from oneleader.modelcheck.search.checks import Options, Watch, described_sizes, run_check
+from oneleader.modelcheck.search.checks import Options, Remarked, Watch, described_sizes, run_check
 from oneleader.modelcheck.search.engines import Choice, NoEngine, Wanted
-from oneleader.modelcheck.search.outcome import Limits, Progress
+from oneleader.modelcheck.search.outcome import Limits, Progress, Status
 from oneleader.modelcheck.search.raising import Raised, raised, raised_lines
 from oneleader.modelcheck.search.sampling import Sampling
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
+from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
     LEADER_HOLDS_QUORUM,
@@ -57,22 +58,30 @@ def run(request: CheckOptions) -> None:
         fail(f"--trace: {request.trace} is no file that can be written")  # before it has been searched for
     protocol = read(request.spec)
     checks = checks_of(protocol, request)
-    once = options = _options(protocol, request)
-    if request.resume is not None:
-        if request.sample or request.engine == Wanted.PYTHON.value:
-            fail("--resume is for searches of the native engine: leave out --sample and --engine")
-        options = replace(options, kept=opened(request.resume, protocol))
-    beyond = _seconds(request.beyond)
-    if beyond and request.sample:
+    options = _options(protocol, request)
+    if request.resume is not None and (request.sample or request.engine == Wanted.PYTHON.value):
+        fail("--resume is for searches of the native engine: leave out --sample and --engine")
+    if _seconds(request.beyond) and request.sample:
         fail("--for goes on where all holds, which --sample cannot say: leave one of them out")
-    verdicts: list[Verdict] = []
     remarked = remarks()
+    with spread_of(request, options.limits.threads, remarked) as spread:
+        kept = None if request.resume is None else opened(request.resume, protocol)
+        status = _checked(protocol, checks, replace(options, kept=kept, spread=spread), request, remarked)
+    raise Exit(status)
+
+
+def _checked(
+    protocol: Protocol, checks: tuple[Check, ...], options: Options, request: CheckOptions, remarked: Remarked
+) -> int:
+    """Tells the verdicts, and gives the exit status."""
+    once, beyond = replace(options, kept=None), _seconds(request.beyond)
+    verdicts: list[Verdict] = []
     for one in checks:
         try:
             with problems_told(), progress_line(request.progress) as told:
                 verdict = run_check(protocol, one, options, _watching(told), remarked=remarked)
                 if not _interrupted(verdict):
-                    verdict = with_what_stops_it(protocol, one, verdict, once)
+                    verdict = with_what_stops_it(protocol, one, verdict, replace(once, spread=None))
         except NoEngine as problem:
             fail(str(problem))
         if _interrupted(verdict):
@@ -81,6 +90,8 @@ def run(request: CheckOptions) -> None:
         verdicts.append(verdict)
         if not request.as_json:
             _show(verdict, request)
+        if options.spread is None and any(map(_would_go_on_from_disk, verdict.explorations)):
+            remarked("with --disk FOLDER a search goes on where memory ends")
         if verdict.answer is Answer.VIOLATED or _interrupted(verdict):
             break
     further = None
@@ -98,7 +109,12 @@ def run(request: CheckOptions) -> None:
             save_trace(trace, request.trace, request.spec)
     if request.resume is not None and not any(verdict.answer is Answer.UNKNOWN for verdict in verdicts):
         done_with(request.resume)
-    raise Exit(max((verdict.exit_status for verdict in verdicts), key=_gravity))
+    return max((verdict.exit_status for verdict in verdicts), key=_gravity)
+
+
+def _would_go_on_from_disk(exploration: Exploration) -> bool:
+    outcome = exploration.outcome if exploration.engine == "native" else None
+    return outcome is not None and outcome.sampled is None and outcome.status is Status.MEMORY
 
 
 def _raised(

@@ -64,6 +64,9 @@ class CheckOptions:
     memory: Annotated[
         str | None, Option("At most this much: 8G, 500M.", metavar="AMOUNT", shown="80% of what is free")
     ] = None
+    disk: Annotated[
+        Path | None, Option("Go on from this folder's disk where memory ends.", metavar="FOLDER", shown="none")
+    ] = None
     seconds: Annotated[
         float | None, Option("At most this many seconds.", ("--time",), metavar="SECONDS", shown="no limit")
     ] = None

@@ -108,9 +108,10 @@ struct search {
     uint32_t *listed_steps;
     uint64_t listed_room, listed_count;
     int mode;
+    void (*pass)(struct worker *); /* takes what is pending, where the states are kept elsewhere; see part.c */
 };
 
-enum mode { SEARCH, SCAN, LIST };
+enum mode { SEARCH, SCAN, LIST, PASS };
 
 static double now(void)
 {
@@ -511,6 +512,7 @@ static void worker_flush(struct worker *w)
     switch (w->search->mode) {
     case SEARCH: worker_insert_pending(w); break;
     case SCAN: worker_scan_pending(w); break;
+    case PASS: w->search->pass(w); break;
     default: worker_list_pending(w); break;
     }
     w->count = 0;

@@ -17,6 +17,7 @@ from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
 from oneleader.modelcheck.liveness.recovers import Found
 from oneleader.modelcheck.liveness.stays_outcome import Stayed
+from oneleader.modelcheck.parts.search import Spread
 from oneleader.modelcheck.search.alarm import unhurried
 from oneleader.modelcheck.search.beginnings import beginnings, bounds_of_given
 from oneleader.modelcheck.search.engines import Choice, Wanted, engine_for
@@ -79,6 +80,8 @@ class Options:
     """How to walk at random, where that is wanted instead of a search."""
     kept: Path | None = None
     """The folder where searches are kept that end early, and from which they go on."""
+    spread: Spread | None = None
+    """Who searches, where the states may go to disk or to other machines."""
 
 
 Watch = Callable[[Model, Progress], None]
@@ -225,7 +228,7 @@ def explore(
         return _without_search(model)
     try:
         if options.sampling is None:
-            engine = engine_for(model, options.choice, options.limits.seconds, options.kept)
+            engine = engine_for(model, options.choice, options.limits.seconds, options.kept, options.spread)
         else:
             engine = sampling_engine(model, options.choice, options.sampling)
     except KeyboardInterrupt:
@@ -234,7 +237,7 @@ def explore(
         for remark in engine.remarks:
             remarked(remark)
     limits = replace(options.limits, memory_bytes=options.limits.memory_bytes or free_memory())
-    with engine.search(limits) as search:
+    with engine.search(limits if options.spread is None else options.limits) as search:
         outcome = search.run((lambda progress: watch(model, progress)) if watch is not None else None)
         outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
         hit = next(iter(outcome.violations), None)
@@ -247,7 +250,7 @@ def explore(
     if answer is Answer.HOLDS:
         native = options.choice.engine is not Wanted.PYTHON
         liveness = tuple(futures(model, limits, options.choice.reductions, native=native))
-        answer, reason = _with_futures(liveness, answer, reason)
+        answer, reason = _with_futures(liveness, answer, reason, options.spread is not None)
         trace = next((found.trace for found in liveness if found.is_violated), None)
     return Exploration(
         model,
@@ -266,12 +269,15 @@ def explore(
     )
 
 
-def _with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str) -> tuple[Answer, str]:
+def _with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_spread: bool) -> tuple[Answer, str]:
     """The answer with what is said of the future: the worst of all."""
     for found in liveness:
         if found.is_violated:
             return Answer.VIOLATED, f"{found.claim.name}: {_wrong(found)}"
     for found in liveness:
+        if found.stopped is Status.MEMORY and is_spread:
+            alone = "the future is looked at in the memory of this machine alone"
+            return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}; {alone}"
         if found.stopped is not None:
             return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}"
         if isinstance(found, FoundLed | Late | Stayed) and found.holds is None:
@@ -387,6 +393,10 @@ def _exploration_answer(
             return Answer.UNKNOWN, f"the time limit was reached at depth {depth}"
         case Status.CANCELLED:
             return Answer.UNKNOWN, f"interrupted at depth {depth}"
+        case Status.DISK:
+            return Answer.UNKNOWN, f"the disk is full, or has failed, at depth {depth}"
+        case Status.LOST:
+            return Answer.UNKNOWN, f"workers were lost again and again at depth {depth}"
         case Status.DEPTH:
             return Answer.UNKNOWN, f"not explored beyond depth {depth}"
         case Status.EXHAUSTED:

@@ -15,9 +15,11 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, reductions_o
 from oneleader.modelcheck.native.behaviour import concrete
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler, NoSuchCompiler
 from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch, TooLarge, explorer
+from oneleader.modelcheck.native.engine import NativeSearch, TooLarge, compiled, explorer
 from oneleader.modelcheck.native.kept import KeptSearch, NotKept, keeping
+from oneleader.modelcheck.native.part import in_parts
 from oneleader.modelcheck.native.state_layout import Unsupported
+from oneleader.modelcheck.parts.search import PartedSearch, Spread
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Progress
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
@@ -42,7 +44,8 @@ class Wanted(Enum):
 class Running(Protocol):
     """A search of either engine. `remarks` is what the person should know once it has run."""
 
-    remarks: tuple[str, ...]
+    @property
+    def remarks(self) -> tuple[str, ...]: ...
 
     def run(self, watch: Watch | None = None) -> Outcome:
         """Searches; to be called once."""
@@ -78,14 +81,18 @@ class NoEngine(Exception):
     """The engine asked for cannot search this model; the message says why."""
 
 
-def engine_for(model: Model, choice: Choice, seconds: float = 0.0, kept: Path | None = None) -> Engine:
-    """The engine for a model that is searched for so many seconds, or without an end, and kept in a folder. Raises
-    NoEngine where the native one is asked for, or needed for that, and cannot be had."""
-    if kept is not None:
+def engine_for(
+    model: Model, choice: Choice, seconds: float = 0.0, kept: Path | None = None, spread: Spread | None = None
+) -> Engine:
+    """The engine for a model that is searched for so many seconds, or without an end; kept in a folder; spread over
+    disks and workers. Raises NoEngine where the native one is asked for, or needed for that, and cannot be had."""
+    if kept is not None or spread is not None:
         try:
-            return native_engine(model, choice, 0.0, kept)  # with time, other reductions might be found
+            # With time, other reductions might be found than those of what is kept.
+            return native_engine(model, choice, seconds if kept is None else 0.0, kept, spread)
         except (NoCompiler, CompilerFailed, Unsupported) as problem:
-            raise NoEngine(f"--resume needs the native engine: {problem}") from problem
+            option = "--resume" if spread is None else "--on" if spread.team.where else "--disk"
+            raise NoEngine(f"{option} needs the native engine: {problem}") from problem
     if choice.engine is Wanted.PYTHON:
         return python_engine(model)
     try:
@@ -114,42 +121,54 @@ def python_engine(model: Model, remarks: tuple[str, ...] = ()) -> Engine:
     return Engine("python", False, "off: the Python engine has none", (), remarks, search)
 
 
-def native_engine(model: Model, choice: Choice, seconds: float = 0.0, kept: Path | None = None) -> Engine:
+def native_engine(
+    model: Model, choice: Choice, seconds: float = 0.0, kept: Path | None = None, spread: Spread | None = None
+) -> Engine:
     """What it takes to find the reductions counts as searching. Raises NoCompiler, CompilerFailed or Unsupported."""
     began = time.monotonic()
     reductions = reductions_of(model, choice.reductions, seconds)
     spent = time.monotonic() - began
-    compiled = explorer(model, reductions) if kept is None else keeping(emit(model, reductions))
-    in_force = tuple(sorted(compiled.reductions.names - {SYMMETRY}))
+    if spread is not None:
+        native = compiled(in_parts(emit(model, reductions)))
+    else:
+        native = explorer(model, reductions) if kept is None else keeping(emit(model, reductions))
+    in_force = tuple(sorted(native.reductions.names - {SYMMETRY}))
+
+    def opened(limits: Limits) -> NativeSearch | PartedSearch:
+        if spread is not None:
+            return PartedSearch(native, limits, spread, kept)
+        return NativeSearch(native, limits) if kept is None else KeptSearch(native, limits, kept)
 
     @contextmanager
     def search(limits: Limits) -> Iterator[Running]:
         left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
         try:
-            with NativeSearch(compiled, left) if kept is None else KeptSearch(compiled, left, kept) as running:
+            with opened(left) as running:
                 yield _Native(running)
         except NotKept as problem:
             raise NoEngine(f"--resume: {problem}") from problem
 
-    symmetric, symmetry = compiled.reductions.symmetry, symmetry_of(model, choice)
+    symmetric, symmetry = native.reductions.symmetry, symmetry_of(model, choice)
     return Engine("native", symmetric, symmetry, in_force, reductions.left_out, search)
 
 
 class _Native:
     """A native search whose traces are behaviours of the reference semantics."""
 
-    remarks: tuple[str, ...] = ()
-
-    def __init__(self, search: NativeSearch) -> None:
+    def __init__(self, search: NativeSearch | PartedSearch) -> None:
         self._search = search
+
+    @property
+    def remarks(self) -> tuple[str, ...]:
+        return self._search.remarks
 
     def run(self, watch: Watch | None = None) -> Outcome:
         try:
-            outcome = self._search.run(watch)
-            self.remarks = self._search.remarks
-            return outcome
+            return self._search.run(watch)
         except TooLarge as problem:
             raise NoEngine(f"{problem}, which only the Python engine can hold: --engine python") from problem
+        except (NoCompiler, CompilerFailed) as problem:
+            raise NoEngine(f"a worker cannot compile the model: {problem}") from problem
 
     def trace(self, hit: Hit) -> Trace | None:
         path = self._search.trace(hit)

@@ -48,3 +48,14 @@ def _of_groups(root: Path) -> Iterator[int]:
                 yield most - int((folder / used).read_text(encoding="ascii")) + given_back
             if folder == top:
                 break
+
+
+def is_in_memory(folder: Path, root: Path = Path("/")) -> bool:
+    """Whether the system says that a folder's files take memory, as those of /tmp often do."""
+    kinds = {}
+    with suppress(OSError, ValueError):
+        for line in (root / "proc/self/mounts").read_text(encoding="utf-8").splitlines():
+            _, place, kind, *_ = line.split()
+            kinds[Path(place.replace(r"\040", " "))] = kind
+    whole = folder.resolve()
+    return next((kinds[place] for place in (whole, *whole.parents) if place in kinds), "") in ("tmpfs", "ramfs")

@@ -10,7 +10,7 @@ from oneleader.modelcheck.semantics.properties import Checked
 
 
 class Status(Enum):
-    """How a search ended. The numbers are those of the C core."""
+    """How a search ended. The numbers are those of the C core, as far as it has them."""
 
     EXHAUSTED = 0
     VIOLATION = 1
@@ -19,6 +19,8 @@ class Status(Enum):
     CANCELLED = 4
     DEPTH = 5
     WALKS = 6
+    DISK = 7
+    LOST = 8
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,17 @@ import pytest
 from bench import growth, sampling, saved
 from bench.tables import HEADLINES, RESULTS, block_of, document
 
-MEASURED = ("explorer", "proofs", "failover", "broken_links", "lease_failover", "many_elections", "recorder", "kept")
+MEASURED = (
+    "explorer",
+    "proofs",
+    "failover",
+    "broken_links",
+    "lease_failover",
+    "many_elections",
+    "recorder",
+    "kept",
+    "disk",
+)
 
 
 @pytest.mark.parametrize("name", MEASURED)

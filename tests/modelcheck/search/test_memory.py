@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.search.memory import SHARE, free_memory
+from oneleader.modelcheck.search.memory import SHARE, free_memory, is_in_memory
 
 GIB = 2**30
 
@@ -44,3 +44,12 @@ def test_of_an_older_container(tmp_path: Path) -> None:
         f"{group}.stat": "total_inactive_file 0\n",
     }
     assert free_memory(system(tmp_path, files)) == int(GIB * SHARE)
+
+
+def test_which_folders_take_memory(tmp_path: Path) -> None:
+    mounts = "/dev/vda / ext4 rw 0 0\ntmpfs /in\\040memory tmpfs rw 0 0\n/dev/vdb /in\\040memory/disk xfs rw 0 0\n"
+    root = system(tmp_path, {"proc/self/mounts": mounts})
+    assert is_in_memory(Path("/in memory/states"), root)
+    assert not is_in_memory(Path("/in memory/disk"), root)
+    assert not is_in_memory(Path("/elsewhere"), root)
+    assert not is_in_memory(Path("/in memory"), tmp_path / "no system")

@@ -1,0 +1,143 @@
+"""What it costs a search to go on from disk.
+
+    python -m bench.disk [--folder FOLDER] [--runs N] [--save FILE] [--shown FILE] [--document]
+
+Each model is searched by one thread: in memory, and with a tenth of the memory that its packed states take."""
+
+from __future__ import annotations
+
+import argparse
+import statistics
+import sys
+import tempfile
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import msgspec
+
+from bench.measure import in_turns, machine
+from bench.search import Task, search
+from bench.tables import document, markdown_table
+
+COMMAND = "python -m bench.disk"
+TIMES = 10
+SLOWEST = 5.0
+"""The goal: it takes at most so many times the CPU of a search in memory."""
+MODELS = {
+    "Raft's election, no reductions": Task("tests/oracles/raft_election.elect", "3 nodes, term <= 4", reductions=()),
+    "`raft`, 5 nodes, 3 terms": Task("spec/protocols/raft.elect", "5 nodes, term <= 3"),
+    "`etcd_election`, 3 revisions": Task(
+        "spec/protocols/etcd_election.elect", "2 clients, 1 server, revision <= 3, channel <= 1"
+    ),
+}
+MIB = 2**20
+
+
+class Row(msgspec.Struct, frozen=True):
+    """Seconds are of CPU, the system's included. `took` is by how much the process grew; `moved`, what it read and
+    wrote."""
+
+    name: str
+    states: int
+    depth: int
+    in_memory: float
+    took_in_memory: int
+    limit: int
+    from_disk: float
+    took: int
+    moved: int
+
+
+class Results(msgspec.Struct, frozen=True):
+    machine: str
+    runs: int
+    rows: list[Row]
+
+
+def measure(name: str, folder: Path, runs: int) -> Row:
+    task = MODELS[name]
+    first = search(task)
+    spilling = replace(task, memory_bytes=first.states * first.packed_bytes // TIMES, disk=str(folder))
+    spilled, plain = in_turns([(partial(search, spilling), runs), (partial(search, task), runs - 1)])
+    for found in spilled:
+        if (found.status, found.states, found.steps) != (first.status, first.states, first.steps):
+            raise SystemExit(f"{name}: from disk {found}, and in memory {first}")
+    return Row(
+        name,
+        first.states,
+        first.depth,
+        statistics.median(found.cpu_seconds for found in (first, *plain)),
+        first.memory,
+        spilling.memory_bytes,
+        statistics.median(found.cpu_seconds for found in spilled),
+        max(found.memory for found in spilled),
+        spilled[0].moved,
+    )
+
+
+def _disk_needed(row: Row) -> str:
+    spare = SLOWEST * row.in_memory - row.from_disk
+    return f"{row.moved / MIB / spare:,.0f}" if spare > 0 else "-"
+
+
+def shown(of: Results) -> str:
+    titles = ("model", "CPU s in memory", "from disk", "MiB in memory", "limit", "taken", "read and written", "MiB/s")
+    rows = [
+        (
+            row.name,
+            f"{row.in_memory:.1f}",
+            f"{row.from_disk:.1f}",
+            *(f"{amount / MIB:,.1f}" for amount in (row.took_in_memory, row.limit, row.took)),
+            f"{row.moved / MIB:,.0f}",
+            _disk_needed(row),
+        )
+        for row in of.rows
+    ]
+    return f"Medians of {of.runs} runs. {of.machine}.\n\n" + markdown_table(titles, rows)
+
+
+def headline(of: Results) -> str:
+    rows = [
+        (
+            row.name,
+            f"{row.states:,}",
+            str(row.depth),
+            f"{row.limit / MIB:.0f}",
+            f"{row.from_disk / row.in_memory:.1f}",
+        )
+        for row in of.rows
+    ]
+    titles = ("model", "states", "depth", "limit, MiB", "CPU against in memory")
+    return f"{of.machine}.\n\n" + markdown_table(titles, rows)
+
+
+def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = print) -> int:
+    """Measures or reads, and prints the table."""
+    parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("--folder", type=Path, default=Path(tempfile.gettempdir()), help="where the states go")
+    parser.add_argument("--runs", type=int, default=3, metavar="N", help="of each search")
+    parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
+    parser.add_argument("--shown", type=Path, metavar="FILE", help="measure nothing: show what was saved")
+    parser.add_argument("--document", action="store_true", help="put the tables into bench/results and docs")
+    given = parser.parse_args(arguments)
+    if given.shown is not None:
+        results = results_from(given.shown.read_text(encoding="utf-8"))
+    else:
+        results = Results(machine(), given.runs, [measure(name, given.folder, given.runs) for name in MODELS])
+    if given.save is not None:
+        given.save.write_bytes(msgspec.json.format(msgspec.json.encode(results), indent=1) + b"\n")
+    if given.document:
+        document(COMMAND, shown(results), headline(results))
+    tell(shown(results))
+    return int(any(row.from_disk > SLOWEST * row.in_memory for row in results.rows))
+
+
+def results_from(text: str) -> Results:
+    """Results that were saved as JSON."""
+    return msgspec.json.decode(text, type=Results)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

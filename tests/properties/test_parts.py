@@ -1,0 +1,49 @@
+"""Searches from disk and by several workers, against one table and the reference semantics, on protocols by chance."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.parts.search import Spread
+from oneleader.modelcheck.parts.team import Here
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.outcome import Limits
+from tests.compiler import needs_compiler
+from tests.modelcheck.parts.searches import by_workers, in_one_table, parted_explorer
+from tests.properties.protocols import Explored, models
+from tests.properties.test_engines import drawn, lengths, referred
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+memories = st.sampled_from([1, 20_000, 1 << 30])
+
+
+@pytest.mark.slow
+@settings(drawn, max_examples=12)
+@given(models(), st.integers(1, 3), st.integers(1, 2), memories)
+def test_parts_are_the_reference(found: Explored, workers: int, threads: int, memory: int) -> None:
+    expected, explorer = referred(found), parted_explorer(found.model, Reductions())
+    limits = Limits(threads, memory, stop_at_violation=False)
+    (outcome, ways), _ = by_workers(explorer, limits, workers)
+    assert (outcome.levels, outcome.steps, lengths(outcome)) == (expected.levels, expected.steps, lengths(expected))
+    assert (outcome.covered, outcome.reached) == (expected.covered, expected.reached)
+    assert (outcome, ways) == in_one_table(explorer, limits)
+
+
+@pytest.mark.slow
+@settings(drawn, max_examples=8)
+@given(models(), st.integers(1, 3), memories)
+def test_the_verdict_and_its_run_are_the_same(found: Explored, workers: int, memory: int) -> None:
+    """With all reductions, and stopping at the first violation."""
+    plain = explore(found.model, Options())
+    with Here(1, workers) as team:
+        parted = explore(found.model, Options(Limits(memory_bytes=memory), spread=Spread(team)))
+    assert (parted.answer, parted.reason, parted.properties) == (plain.answer, plain.reason, plain.properties)
+    assert parted.trace == plain.trace
+    assert plain.outcome is not None and parted.outcome is not None
+    assert replace(parted.outcome, seconds=0, bytes=0) == replace(plain.outcome, seconds=0, bytes=0)
