@@ -21,6 +21,7 @@ from oneleader.commands.generate import emit
 from oneleader.commands.options.nodes import CompareOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.simulated_options import durations_of_timers
+from oneleader.commands.spreading import cluster_told
 from oneleader.comparison.as_csv import comparison_to_csv
 from oneleader.comparison.as_json import comparison_to_json
 from oneleader.comparison.as_table import table
@@ -98,7 +99,7 @@ def compared(protocol: Protocol, request: CompareOptions, told: Told) -> Compari
     began = time.monotonic()
     survives = Native(protocol, row, states=states, seconds=seconds, memory_bytes=memory)
     jobs = request.jobs or os.cpu_count() or 1
-    with survives, workers(protocol, files, jobs) as work:
+    with cluster_told(request.on), survives, workers(protocol, files, jobs, request.on) as work:
         # The trials go on elsewhere while the sizes are explored here.
         results = {size: work(tasks(_named(protocol, size), given.world, given.timers, given.plan)) for size in nodes}
         found = [_of_size(protocol, row, size, given, survives, options, told) for size in nodes]

@@ -13,6 +13,7 @@ from oneleader.commands.check import checks_of, only_of
 from oneleader.commands.console import fail, printing, problems_told, read, show_report
 from oneleader.commands.options.checking import MutateOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.spreading import cores_on
 from oneleader.modelcheck.mutations.as_json import survey_to_json
 from oneleader.modelcheck.mutations.as_text import report
 from oneleader.modelcheck.mutations.judged import Judged, Unknown, Unnoticed
@@ -35,11 +36,11 @@ def run(request: MutateOptions) -> None:
     protocol = read(request.spec)
     checks = checks_of(protocol, request)
     options = Options(Limits(memory_bytes=free_memory()), only=only_of(protocol, request.properties))
-    with problems_told(), progress_line(request.progress) as told:
+    with cores_on(request.on, request.jobs) as cores, problems_told(), progress_line(request.progress) as told:
         told("planting mistakes")
         jobs = request.jobs or os.cpu_count() or 1
         work = Surveying(
-            protocol, checks, options, jobs, request.seconds or 0.0, _telling(told), each=request.each or 0.0
+            protocol, checks, options, jobs, request.seconds or 0.0, _telling(told), request.each or 0.0, cores
         )
         try:
             survey = work.of()

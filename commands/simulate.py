@@ -16,6 +16,7 @@ from oneleader.commands.generate import emit
 from oneleader.commands.options.nodes import SimulateOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.simulated_options import durations_of_timers, row_of_cluster
+from oneleader.commands.spreading import cluster_told
 from oneleader.commands.validate_trace import show_refusal, with_other
 from oneleader.modelcheck.upgrades.mixed import Mixed
 from oneleader.runtime.durations import BadDuration, between
@@ -55,8 +56,8 @@ def run(request: SimulateOptions) -> None:
         back = emit(old, PACKAGE, RUNTIME, (succession(protocol, old, both.succession.values), True))
         world = replace(world, before=Before(old.source, back.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
-    with progress_line(request.progress) as told:
-        found = simulated(protocol, files, world, seeds, jobs, told)
+    with cluster_told(request.on), progress_line(request.progress) as told:
+        found = simulated(protocol, files, world, seeds, jobs, told, request.on)
     wrong = found.wrong
     with printing():
         if request.as_json:

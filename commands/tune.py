@@ -20,6 +20,7 @@ from oneleader.commands.generate import UNKNOWN, emit
 from oneleader.commands.options.nodes import TuneOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.simulated_options import sizes_of_cluster
+from oneleader.commands.spreading import cluster_told
 from oneleader.runtime.simulation.cluster import DidTheImpossible, TwoLeaders
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.tuning.distributions import BadDistribution, Distribution, measured, parsed
@@ -62,7 +63,11 @@ def run(request: TuneOptions) -> None:
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
     began = time.monotonic()
     try:
-        with progress_line(request.progress) as line, workers(protocol, files, jobs) as work:
+        with (
+            cluster_told(request.on),
+            progress_line(request.progress) as line,
+            workers(protocol, files, jobs, request.on) as work,
+        ):
             found = explore(work, ground, settings, request.false_elections, _bar(line))
             decided = verdict(work, ground, found, request.false_elections, leaders, line)
     except (TwoLeaders, DidTheImpossible) as problem:

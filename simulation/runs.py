@@ -15,6 +15,7 @@ from oneleader.codegen.python.loaded import loaded
 from oneleader.modelcheck.conformance.joint import NoStep
 from oneleader.modelcheck.conformance.two_specs import Side, changes_of, sides_of
 from oneleader.modelcheck.conformance.watch import PropertyFalse, Watch, watch_of
+from oneleader.modelcheck.parts.ray_sweeps import pool_on
 from oneleader.modelcheck.upgrades.mixed import Mixed, at_work
 from oneleader.runtime.electorate import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
@@ -217,8 +218,15 @@ def changing_in(world: World, new: Protocol) -> Iterator[Changing | None]:
         yield Changing(both, processes, sides_of(both, world.sizes, _founders(world)))
 
 
-def many(protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, jobs: int) -> Iterator[Counted]:
-    """A run for each seed, in their order, on so many cores."""
+def many(
+    protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, jobs: int, on: str | None = None
+) -> Iterator[Counted]:
+    """A run for each seed, in their order, on so many cores or on a cluster. Raises NoCluster."""
+    given = (protocol.source.name, protocol.source.text, dict(files), world)
+    if on is not None:
+        with pool_on(on, jobs, _begin, given) as mapped:
+            yield from mapped(_one, seeds)
+        return
     if jobs == 1 or len(seeds) == 1:
         with emitted(protocol, files) as processes, changing_in(world, protocol) as changing:
             watch = None
@@ -229,7 +237,6 @@ def many(protocol: Protocol, files: Mapping[str, str], world: World, seeds: rang
                 yield found.counted
         return
     context = multiprocessing.get_context("fork" if sys.platform == "linux" else "spawn")
-    given = (protocol.source.name, protocol.source.text, dict(files), world)
     with context.Pool(min(jobs, len(seeds)), _begin, given) as pool:
         yield from pool.imap(_one, seeds)
 

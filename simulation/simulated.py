@@ -34,11 +34,12 @@ def simulated(
     seeds: range,
     jobs: int,
     told: Callable[[str], None],
+    on: str | None = None,
 ) -> Simulated:
-    """Runs the processes of an emitted package, on so many cores."""
+    """Runs the processes of an emitted package, on so many cores or on a cluster. Raises NoCluster."""
     began = time.monotonic()
     counted: list[Counted] = []
-    for one in many(protocol, files, world, seeds, jobs):
+    for one in many(protocol, files, world, seeds, jobs, on):
         counted.append(one)
         told(f"{len(counted)} of {len(seeds)} runs")
         if one.failed:

@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 from typing import Any, Protocol, TypeVar
 
 from oneleader.codegen.python.loaded import loaded
+from oneleader.modelcheck.parts.ray_sweeps import pool_on
 from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -37,14 +38,20 @@ def emitted(spec: Spec, files: Mapping[str, str]) -> Iterator[Processes]:
 
 
 @contextmanager
-def workers(spec: Spec, files: Mapping[str, str], jobs: int) -> Iterator[Workers]:
-    """So many processes that do tasks with the processes of an emitted package; with one job, this process alone."""
+def workers(spec: Spec, files: Mapping[str, str], jobs: int, on: str | None = None) -> Iterator[Workers]:
+    """So many processes that do tasks with the processes of an emitted package; with one job, this process alone.
+    Or those of a cluster; raises NoCluster."""
+    given = (spec.source.name, spec.source.text, dict(files))
+    if on is not None:
+        with pool_on(on, jobs, _begin, given) as mapped:
+            yield lambda tasks: mapped(_do, tasks)
+        return
     if jobs == 1:
         with emitted(spec, files) as processes:
             yield lambda tasks: (task(processes) for task in tasks)
         return
     context = multiprocessing.get_context("fork" if sys.platform == "linux" else "spawn")
-    with context.Pool(jobs, _begin, (spec.source.name, spec.source.text, dict(files))) as pool:
+    with context.Pool(jobs, _begin, given) as pool:
         yield lambda tasks: pool.imap(_do, tasks)
 
 

@@ -14,6 +14,7 @@ from oneleader.commands.options.shared import (
     Format,
     Jobs,
     Network,
+    On,
     Properties,
     SavedTrace,
     Spec,
@@ -67,6 +68,8 @@ class CheckOptions:
     disk: Annotated[
         Path | None, Option("Go on from this folder's disk where memory ends.", metavar="FOLDER", shown="none")
     ] = None
+    on: On = None
+    workers: Annotated[int | None, Option("Of `--on`.", metavar="N", shown="one a machine; local: 2")] = None
     seconds: Annotated[
         float | None, Option("At most this many seconds.", ("--time",), metavar="SECONDS", shown="no limit")
     ] = None
@@ -267,6 +270,7 @@ class MutateOptions:
         float | None, Option("At most this many seconds for each mistake.", metavar="SECONDS", shown="no limit")
     ] = None
     jobs: Jobs = None
+    on: On = None
     as_json: Annotated[bool, json_of("mutate")] = False
     progress: Annotated[bool | None, telling("how far it is")] = None
 

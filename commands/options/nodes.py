@@ -12,6 +12,7 @@ from oneleader.commands.options.shared import (
     Cluster,
     Deployment,
     Jobs,
+    On,
     Plot,
     Quiet,
     RoundTrips,
@@ -189,6 +190,7 @@ class SimulateOptions:
     drift: Annotated[float, Option("Clocks run faster or slower than time by up to this part.", metavar="PART")] = 0.0
     timers: Timers = ()
     jobs: Jobs = None
+    on: On = None
     trace: Annotated[Path | None, Option("Save what went wrong, for `replay`.", metavar="FILE", shown="none")] = None
     as_json: Annotated[bool, json_of("simulate")] = False
     progress: Annotated[bool | None, telling("how many runs are done")] = None
@@ -231,6 +233,7 @@ class CompareOptions:
     ] = None
     prove: Annotated[bool, Option("Prove each size, without bounds, too.")] = False
     jobs: Jobs = None
+    on: On = None
     as_json: Annotated[bool, json_of("compare")] = False
     csv: Annotated[Path | None, Option("Write a line for each size to this file.", metavar="FILE", shown="none")] = None
     plot: Plot = None
@@ -281,6 +284,7 @@ class TuneOptions:
     ] = 0.03
     seed: Annotated[int, Option("The same one gives the same figures, on any number of cores.", metavar="N")] = 1
     jobs: Jobs = None
+    on: On = None
     as_json: Annotated[bool, json_of("tune")] = False
     csv: Annotated[Path | None, Option("Write all settings to this file.", metavar="FILE", shown="none")] = None
     plot: Plot = None

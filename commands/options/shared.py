@@ -71,6 +71,10 @@ Timers = Annotated[
     Option("Instead of the spec's: 'election=150 ms .. 300 ms' (repeatable).", ("--timer",), metavar="NAME=TIMES"),
 ]
 Jobs = Annotated[int | None, Option("On so many cores.", metavar="N", shown="all")]
+On = Annotated[
+    str | None,
+    Option("On a cluster of Ray: ray://HOST:PORT, auto, or local for a test.", metavar="CLUSTER", shown="this machine"),
+]
 Plot = Annotated[Path | None, Option("Draw it: .svg or .png.", metavar="FILE", shown="none")]
 
 # Of nearly all

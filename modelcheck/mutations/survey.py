@@ -15,6 +15,7 @@ from multiprocessing import active_children, get_context
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.mutations.judged import A_LITTLE, SOME, Alike, Judge, Judged, Question, Unknown, Unnoticed
 from oneleader.modelcheck.mutations.planted import Mutation, planted
+from oneleader.modelcheck.parts.ray_sweeps import submitted
 from oneleader.modelcheck.search.alarm import interrupted_after
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
@@ -74,6 +75,8 @@ class Surveying:
     seconds: float = 0.0
     told: Told | None = None
     each: float = 0.0
+    cluster_cores: int = 0
+    """So many at once are judged on the cluster that is connected instead, if any."""
     _found: dict[int, Judged] = field(default_factory=dict)
     _asked: list[Asked] = field(default_factory=list)
     _until: float = 0.0
@@ -133,8 +136,14 @@ class Surveying:
             if _gave_up_on_dead_messages(verdict):
                 choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
         options = replace(self.options, limits=replace(self.options.limits, memory_bytes=memory), choice=choice)
-        with _workers(self.jobs, replace(judge, options=options)) as pool:
-            return self._judge(pool, left, question)
+        judge = replace(judge, options=options)
+        if self.cluster_cores:
+            return self._judge(lambda one: submitted(_judged_elsewhere, judge, one, question, self._time_left()), left)
+        with _workers(self.jobs, judge) as pool:
+            return self._judge(lambda one: pool.submit(_judged, one, question, self._until), left)
+
+    def _time_left(self) -> float:
+        return self._until and max(self._until - time.monotonic(), 0.001)
 
     def _of_the_spec(self, check: Check, options: Options) -> Verdict | None:
         """None where the time is over before it is known. Raises KeyboardInterrupt."""
@@ -149,18 +158,18 @@ class Surveying:
             raise KeyboardInterrupt
         return None
 
-    def _judge(self, pool: ProcessPoolExecutor, left: dict[int, Judged], question: Question) -> bool:
+    def _judge(self, begin: Callable[[Judged], Future[Judged]], left: dict[int, Judged]) -> bool:
         """No more are begun than can be worked on, so that none is begun after its time."""
         waiting = iter(left.items())
         running: dict[Future[Judged], int] = {}
-        judged = 0
+        judged, at_once = 0, self.cluster_cores or self.jobs
         while True:
-            while len(running) < self.jobs and (not self._until or time.monotonic() < self._until):
+            while len(running) < at_once and (not self._until or time.monotonic() < self._until):
                 number, before = next(waiting, (-1, None))
                 if before is None:
                     break
                 try:
-                    running[pool.submit(_judged, before, question, self._until)] = number
+                    running[begin(before)] = number
                 except BrokenProcessPool:
                     return False
             if not running:
@@ -245,6 +254,12 @@ def _judged(before: Judged, question: Question, until: float) -> Judged:
         return _judges[-1](before, question, until)
     finally:
         signal.signal(signal.SIGINT, signal.SIG_IGN)
+
+
+def _judged_elsewhere(judge: Judge, before: Judged, question: Question, seconds: float) -> Judged:
+    """On another machine, whose clock is its own."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # by which the alarm interrupts
+    return judge(before, question, seconds and time.monotonic() + seconds)
 
 
 def _result(future: Future[Judged], before: Judged) -> Judged:

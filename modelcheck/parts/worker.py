@@ -51,6 +51,9 @@ class Worker:
         assert self._part is not None
         return self._part
 
+    def is_there(self) -> bool:
+        return True
+
     def open(self, task: Task) -> int:
         """Begins with no states. Says how many states it wants to be asked for at a time."""
         self.close()

@@ -18,6 +18,7 @@ MEASURED = (
     "recorder",
     "kept",
     "disk",
+    "cluster",
 )
 
 
