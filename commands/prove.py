@@ -22,11 +22,11 @@ from oneleader.modelcheck.proof.discharge import SizeProof
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import goals_of, invariant_of, obligations
 from oneleader.modelcheck.proof.encode.setting import Unprovable
+from oneleader.modelcheck.proof.networks import holds_on_any_network
 from oneleader.modelcheck.proof.prove import (
     Lacked,
     Proof,
     Wanted,
-    holds_on_any_network,
     not_tried,
     prove,
     said_without,

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
     AT_TOKEN,
     EVERYWHERE,
     USED,
+    Goal,
     Obligation,
     Uses,
     invariant_of,
@@ -236,13 +237,18 @@ def _advised(size: _Asked, needs: Needs) -> Used:
     found: Used = {}
     for one in size.obligations:
         granted = [held.name for held in one.hypotheses if held.name not in size.clauses]
-        apart = {held.name for held in one.hypotheses if only_denies_quorums(held.formula)}
+        apart = {held.name for held in one.hypotheses if only_denies_quorums(held.formula) or _is_wide(held)}
         found[one.name] = {}
         for goal in one.goals:
             named = (*needs.get((one.unit.name if one.unit is not None else "", goal.name), ()), goal.name)
             whole = (name + EVERYWHERE * (name in apart) for name in dict.fromkeys(named) if name in size.clauses)
             found[one.name][goal.name] = (*granted, *whole)
     return found
+
+
+def _is_wide(held: Goal) -> bool:
+    """Whether a hypothesis is about so much at once, as all of a message is, that there are too many instances."""
+    return held.formula.operator == "forall" and len(held.formula.arguments) > 4
 
 
 def _again(ask: Ask, covered: Sequence[_Asked], found: Mapping[int | None, SizeProof]) -> SizeProof:

@@ -3,7 +3,7 @@ a solver refute every obligation that follows from that text."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -14,10 +14,10 @@ from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
 from oneleader.modelcheck.proof.find.candidates import Candidate
 from oneleader.modelcheck.proof.find.deadline import Deadline, OutOfTime, within
 from oneleader.modelcheck.proof.find.facts.lemmas import passes_values_on
-from oneleader.modelcheck.proof.find.facts.questions import Part
 from oneleader.modelcheck.proof.find.facts.search import related
-from oneleader.modelcheck.proof.find.search import ALL_SIZES, SIZES, WORST, Found, infer, on_any_network
-from oneleader.modelcheck.proof.prose.clause_prose import Worded, worded, worded_claim, worded_part
+from oneleader.modelcheck.proof.find.search import ALL_SIZES, SIZES, Found, infer, on_any_network
+from oneleader.modelcheck.proof.networks import worse_networks
+from oneleader.modelcheck.proof.prose.clause_prose import Worded, worded, worded_claim, worded_parts
 from oneleader.modelcheck.proof.scope import (
     ANY,
     Assumptions,
@@ -31,8 +31,7 @@ from oneleader.modelcheck.proof.solvers import z3_version
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS, quorum_definitions
 from oneleader.modelcheck.semantics.timed import stated_without
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.lint import nodes
-from oneleader.spec.protocol import IN_EVERY_STATE, Fault, FaultKind, Network, PropertyKind, Protocol, Underway
+from oneleader.spec.protocol import IN_EVERY_STATE, Fault, FaultKind, Network, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typecheck import check
@@ -165,11 +164,10 @@ def _proof(
     return searched if by_facts is None else _best([by_facts], searched)
 
 
-def _by_facts(protocol: Protocol, wanted: Wanted, assumptions: Assumptions, tell: Tell) -> Proof | None:
+def _by_facts(protocol: Protocol, wanted: Wanted, under: Assumptions, tell: Tell) -> Proof | None:
     """With an invariant that speaks of all that messages carry, if one is found in half of the time."""
-    if protocol.timed or not (assumptions.network.is_growing_set or holds_on_any_network(protocol, assumptions)):
+    if protocol.timed or not under.network.is_growing_set:  # elsewhere the message that a value is from is soon gone
         return None
-    under = assumptions if assumptions.network.is_growing_set else replace(assumptions, network=WORST)
     tell("looking for an inductive invariant that says where values come from")
     try:
         found = related(_settings(protocol, under), singletons(protocol), tell, within(wanted.search_seconds / 2))
@@ -177,19 +175,9 @@ def _by_facts(protocol: Protocol, wanted: Wanted, assumptions: Assumptions, tell
         return None
     if found is None:
         return None
-    taken, words = {p.name for p in protocol.properties}, {}
-    for part in found.parts:
-        if not isinstance(part, str):
-            words[part] = replace(worded_part(protocol, taken, part), without=under.without)
-            taken.add(words[part].name)
-
-    def named(*parts: Part) -> tuple[str, ...]:
-        return tuple(one if isinstance(one, str) else words[one].name for one in parts)
-
-    whole, clauses = with_clauses(protocol, tuple(words.values())), named(*found.parts)
-    needs = {(step, named(goal)[0]): named(*parts) for (step, goal), parts in found.needs.items()}
+    said, clauses, needs = worded_parts(protocol, found, under.without)
+    whole = with_clauses(protocol, said)
     sizes = _sizes(whole, list(clauses), wanted, under, tell, needs)
-    said = tuple(words.values())
     return Proof(
         protocol, whole, clauses, said, sizes, z3_version(), under.network, under.faults, _missing(sizes), under.without
     )
@@ -269,7 +257,7 @@ def _searched(
                 return _best(trials, last)
         elif last is None and tried is settings and not effort:
             unproved = found
-            for worse in _worse_networks(protocol, assumptions):
+            for worse in worse_networks(protocol, assumptions):
                 on_worse = _on_network(protocol, worse, tell, until, partial(is_enough, under=worse))
                 if trials and _is_all_there_is(trials[-1]):
                     return trials[-1]
@@ -303,16 +291,6 @@ def _lemmas(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:
     return tuple(name.removeprefix(IMPLIED) for name in names if name not in missing)
 
 
-def _worse_networks(protocol: Protocol, assumptions: Assumptions) -> Iterator[Assumptions]:
-    """The same with networks that do more to messages, if what is shown there says something of the one that is
-    supposed: messages without an order are easier to speak of, and those that lie about for ever most of all."""
-    network = assumptions.network
-    if not network.is_growing_set and holds_on_any_network(protocol, assumptions):
-        if not network.reordering and not network.duplication:
-            yield replace(assumptions, network=replace(network, reordering=True))
-        yield replace(assumptions, network=WORST)
-
-
 def _on_network(
     protocol: Protocol, assumptions: Assumptions, tell: Tell, until: Deadline, enough: Callable[[Found], bool]
 ) -> Found | None:
@@ -325,15 +303,6 @@ def _on_network(
     except (OutOfTime, Unprovable):
         return None
     return None if found.unproved else found
-
-
-def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
-    """Whether what is shown on the worst of networks holds on all. A message that may come again and at any time may
-    come as it does elsewhere, so processes do there whatever they do elsewhere. But what is said of messages under way
-    is another matter, and so is a limit of their delay."""
-    says_so = any(isinstance(part, Underway) for part in nodes(protocol.properties))
-    groups = stated_without(protocol, assumptions.faults)
-    return not says_so and not protocol.timed and not any(groups) and not assumptions.without
 
 
 def _lacked(protocol: Protocol, found: Found) -> Lacked | None:

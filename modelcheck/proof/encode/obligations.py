@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import product
+from math import prod
 
 from oneleader.modelcheck.proof.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.encode.claims import (
@@ -254,6 +255,8 @@ def _section(
     lines += [f"(declare-const {one.name} {sort_text(setting, one.sort)})\n" for one in wrong.constants]
     names = []
     for held in obligation.hypotheses:
+        if uses is not None and not any(held.name + end in uses for end in ("", AT_TOKEN, EVERYWHERE)):
+            continue
         given_as = _terms_of(setting, obligation, held, wrong.constants)
         if uses is not None and held.name + EVERYWHERE in uses:
             given_as = iter([(held.name + EVERYWHERE, None)])
@@ -319,6 +322,8 @@ def together(setting: Setting, obligation: Obligation) -> str:
     return "".join((*parts, asserted(printer, wrong.formula)))
 
 
+MOST_CHOICES = 100_000
+"""With more ways than this to choose its variables, as there are for two messages, a hypothesis is given as it is."""
 Choices = list[tuple[Term, ...]]
 """What to put in the place of the variables of a formula that begins with *for all*."""
 
@@ -344,6 +349,9 @@ def _terms_of(
     for symbol in setting.symbols.values():
         if symbol.result == NUMBER and len(symbol.arguments) == 1:
             numbers += [apply(symbol.name, NUMBER, one) for one in ranges.get(symbol.arguments[0], [])]
+    if prod(len(ranges.get(one.sort, [])) for one in bound) > MOST_CHOICES:
+        yield held.name, None
+        return
     yield held.name, list(product(*(ranges.get(one.sort, []) for one in bound)))
     token = _literal_token(setting)
     if token is not None:

@@ -19,7 +19,8 @@ BEGINNINGS = 10
 
 
 def beginnings_of(setting: Setting) -> tuple[Model, ...]:
-    """The model, in some of the ways in which it may begin."""
+    """The model, in some of the ways in which it may begin. Raises Unprovable."""
+    setting.refuse_too_few_values()
     begun = drawn_beginnings(setting.protocol, setting.model.sizes, BEGINNINGS)
     return tuple(replace(setting.model, given=one) for one in begun)
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, RECORDED
 from oneleader.modelcheck.proof.find.candidates import Candidate
-from oneleader.modelcheck.proof.find.facts.frames import Clause
-from oneleader.modelcheck.proof.find.facts.lemmas import Lemma
+from oneleader.modelcheck.proof.find.facts.questions import Part
+from oneleader.modelcheck.proof.find.facts.search import Related
 from oneleader.modelcheck.proof.prose.clause_names import Role, role_of, role_of_backing
 from oneleader.modelcheck.proof.prose.clause_order import arranged
 from oneleader.modelcheck.proof.prose.clause_text import Writer
@@ -51,14 +51,24 @@ def worded_claim(protocol: Protocol, taken: Collection[str], expression: Express
     return Worded(_free(role, taken), role.text, Writer(protocol).renamed(expression))
 
 
-def worded_part(protocol: Protocol, taken: Collection[str], part: Clause | Lemma) -> Worded:
-    """A clause of facts, or a lemma."""
-    role = role_of_part(part)
-    return Worded(_free(role, {*taken, *_names_in(protocol)}), role.text, Writer(protocol).renamed(part.expression))
+def worded_parts(
+    protocol: Protocol, found: Related, without: frozenset[FaultKind]
+) -> tuple[tuple[Worded, ...], tuple[str, ...], dict[tuple[str, str], tuple[str, ...]]]:
+    """An invariant of facts: the clauses that are new, the names of all, and which of them each step needs."""
+    taken = {one.name for one in protocol.properties} | {one.name for one in protocol.messages}
+    taken |= {one.name for kind in protocol.kinds for one in kind.variables}
+    words: dict[Part, Worded] = {}
+    for part in found.parts:
+        if not isinstance(part, str):
+            role = role_of_part(part)
+            words[part] = Worded(_free(role, taken), role.text, Writer(protocol).renamed(part.expression), without)
+            taken.add(words[part].name)
 
+    def named(*parts: Part) -> tuple[str, ...]:
+        return tuple(one if isinstance(one, str) else words[one].name for one in parts)
 
-def _names_in(protocol: Protocol) -> set[str]:
-    return {one.name for one in protocol.messages} | {one.name for kind in protocol.kinds for one in kind.variables}
+    needs = {(step, named(goal)[0]): named(*parts) for (step, goal), parts in found.needs.items()}
+    return tuple(words.values()), named(*found.parts), needs
 
 
 def _free(role: Role, taken: Collection[str]) -> str:

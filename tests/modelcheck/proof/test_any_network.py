@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.proof.find.search import WORST
-from oneleader.modelcheck.proof.prove import Proof, Wanted, holds_on_any_network, prove
+from oneleader.modelcheck.proof.networks import holds_on_any_network
+from oneleader.modelcheck.proof.prove import Proof, Wanted, prove
 from oneleader.modelcheck.proof.scope import assumptions_of
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

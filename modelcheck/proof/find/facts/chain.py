@@ -164,11 +164,10 @@ class Chain:
                 others.sort(key=lambda one: (weight(one), self.tried[one]))
                 if (core := world.core(wrong, [*known, *others])) is not None:
                     return _fewest(world, wrong, known, others, core)
-                model = world.world.model()
-                if not self._exclude(world, model, rank):
+                if not self._exclude(world, world.world.model(), rank):
                     break
         if not isinstance(aim, Goal):
-            self._give_up(world, model, aim)
+            self._give_up(world, world.world.model(), aim)
         return None
 
     def _exclude(self, world: Questions, model: Truths, rank: Rank) -> bool:

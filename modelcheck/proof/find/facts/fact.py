@@ -30,6 +30,8 @@ from oneleader.spec.types import (
 
 WIDE, NARROW = "wide", "narrow"
 """The sorts of numbers: terms and ballots, which are in an order; and values, which are the same or not."""
+LARGEST = 1 << 30
+"""A table has no number as large as this."""
 NONE = -1
 """In a table: no process."""
 

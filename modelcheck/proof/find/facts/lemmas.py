@@ -25,6 +25,7 @@ from oneleader.spec.protocol import (
     Expression,
     Filtered,
     Handler,
+    Let,
     Local,
     Member,
     Not,
@@ -129,12 +130,16 @@ def _worked_out(protocol: Protocol) -> list[tuple[str, tuple[Expression, ...]]]:
     for handler in protocol.handlers:
         given = handler.event.parameters if isinstance(handler.event, OnInput) else ()
         ranges = {one: one.type for one in given if isinstance(one.type, IntType) and is_narrow(one.type)}
-        for value in (one.value for one in nodes(handler.body) if isinstance(one, Assign)):
+        named: dict[Local, Expression] = {}
+        for let in (one for one in nodes(handler.body) if isinstance(one, Let)):
+            named[let.local] = replaced(let.value, named)
+        for value in (replaced(one.value, named) for one in nodes(handler.body) if isinstance(one, Assign)):
             parts = list(nodes(value))
-            asked = list(dict.fromkeys(one for one in parts if isinstance(one, Local) and one in ranges))
-            if not asked or sort_of(value.type) != WIDE or any(isinstance(one, Read) for one in parts):
+            bound = {one.variable for one in parts if isinstance(one, Filtered | Quantified)}
+            asked = list(dict.fromkeys(one for one in parts if isinstance(one, Local) and one not in bound))
+            if not asked or not ranges.keys() >= set(asked):
                 continue
-            if any(one in parts for one in given if one not in ranges):
+            if sort_of(value.type) != WIDE or any(isinstance(one, Read) for one in parts):
                 continue
             ways = product(*(range(ranges[one].low, ranges[one].high + 1) for one in asked))
             filled = ({one: Constant(it, NAT) for one, it in zip(asked, way, strict=True)} for way in ways)

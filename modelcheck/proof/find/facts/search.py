@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.find.deadline import Deadline
 from oneleader.modelcheck.proof.find.facts import lemmas
 from oneleader.modelcheck.proof.find.facts.any_quorums import unsettled
 from oneleader.modelcheck.proof.find.facts.chain import Chain, Tell
-from oneleader.modelcheck.proof.find.facts.fact import tables_of
+from oneleader.modelcheck.proof.find.facts.fact import LARGEST, tables_of
 from oneleader.modelcheck.proof.find.facts.frames import frames_of
 from oneleader.modelcheck.proof.find.facts.long_walks import long_walks
 from oneleader.modelcheck.proof.find.facts.questions import Goal, Part, Questions
@@ -53,7 +53,7 @@ def related(settings: Mapping[int, Setting], singletons: frozenset[str], tell: T
     first = settings[SIZES[0]]
     protocol = first.protocol
     by_size = _samples(settings)
-    samples = [one for some in by_size.values() for one in some]
+    samples = [one for some in by_size.values() for one in some if all(abs(it) < LARGEST for it in one.numbers)]
     tables = tables_of(protocol, samples)
     smallest = {frame: Smallest(frame) for frame in frames_of(protocol)}
     for one in smallest.values():

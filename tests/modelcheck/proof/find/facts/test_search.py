@@ -3,13 +3,14 @@
 import pytest
 
 from oneleader.modelcheck.proof.find.deadline import FOREVER
-from oneleader.modelcheck.proof.find.facts.lemmas import passes_values_on
+from oneleader.modelcheck.proof.find.facts.lemmas import own_numbers, passes_values_on
 from oneleader.modelcheck.proof.find.facts.search import related
 from oneleader.modelcheck.proof.prove import Wanted, prove
 from oneleader.modelcheck.proof.scope import setting_of
+from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
-from tests.modelcheck.proof.find.facts.kept_value import PROTOCOL, TEXT
+from tests.modelcheck.proof.find.facts.kept_value import PROTOCOL, TEXT, samples
 from tests.paths import ROOT
 
 ELECTIONS = ROOT / "bench/elections"
@@ -53,3 +54,38 @@ def test_nothing_is_found_for_a_wrong_paxos(right, wrong):
     text = (ELECTIONS / "flexible_paxos.elect").read_text(encoding="utf-8")
     assert right in text
     assert found_in(text.replace(right, wrong)) is None
+
+
+def changed(*replacements):
+    text = TEXT
+    for old, new in replacements:
+        assert old in text
+        text = text.replace(old, new)
+    return check(Source("changed.elect", text))[0]
+
+
+@pytest.mark.parametrize(("named", "is_own"), [("size(node)", True), ("kept_in", False)])
+def test_a_number_may_be_worked_out_with_let(named, is_own):
+    protocol = changed(("ballot := kept_in + 1", f"let base = {named}\n    ballot := base + v"))
+    scope = samples(60)[0].scope
+    assert bool([evaluate(one.expression, scope) for one in own_numbers(protocol)]) == is_own
+
+
+@pytest.mark.slow
+def test_numbers_may_grow_beyond_what_tables_hold():
+    assert found_in(TEXT.replace(" if offered == 0", "").replace("kept_in + 1", "ballot * 100 + 1")) is None
+
+
+@pytest.mark.slow
+def test_no_clause_says_that_a_message_stays_where_it_does_not():
+    told = []
+    prove(changed(("loss, duplication, reordering", "reliable")), Wanted((3,), search_seconds=5.0), told.append)
+    assert not any("where values come from" in line for line in told)
+
+
+@pytest.mark.slow
+def test_a_search_needs_values_for_three_processes():
+    protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
+    (size,) = prove(protocol, Wanted((2,), seconds=60.0), lambda _: None).sizes
+    assert not size.proved
+    assert not size.refused
