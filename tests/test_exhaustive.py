@@ -26,6 +26,8 @@ DEFAULTS = {
     "spec.known.known_if": "other conditions say of no option that it holds something",
     "spec.spread": "whatever else is written has one value, and stays as it is",
     "spec.declarations.shape_of": "all others are types of one value, and `type_of` is complete",
+    "modelcheck.proof.find.facts.small_state": "short cuts of a search that is not trusted; the encoder has all else",
+    "modelcheck.refinement.moves.Process._known": "all other values are literals, and `from_constant` is complete",
     "codegen.inline._bound_by": "other expressions bind nothing",
     "codegen.inline.inlined.of": "walks a tree, and looks for a few kinds of nodes",
     "codegen.lean.expressions.ballot": "other numbers are no ballots",
