@@ -322,8 +322,8 @@ def together(setting: Setting, obligation: Obligation) -> str:
     return "".join((*parts, asserted(printer, wrong.formula)))
 
 
-MOST_CHOICES = 100_000
-"""With more ways than this to choose its variables, as there are for two messages, a hypothesis is given as it is."""
+MOST_TERMS = 100_000
+"""A hypothesis whose instances would have more terms than this, as one about two messages does, is given as it is."""
 Choices = list[tuple[Term, ...]]
 """What to put in the place of the variables of a formula that begins with *for all*."""
 
@@ -349,7 +349,7 @@ def _terms_of(
     for symbol in setting.symbols.values():
         if symbol.result == NUMBER and len(symbol.arguments) == 1:
             numbers += [apply(symbol.name, NUMBER, one) for one in ranges.get(symbol.arguments[0], [])]
-    if prod(len(ranges.get(one.sort, [])) for one in bound) > MOST_CHOICES:
+    if prod(len(ranges.get(one.sort, [])) for one in bound) * sum(1 for _ in subterms(held.formula)) > MOST_TERMS:
         yield held.name, None
         return
     yield held.name, list(product(*(ranges.get(one.sort, []) for one in bound)))

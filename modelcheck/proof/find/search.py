@@ -249,7 +249,8 @@ def _candidates(
         until.check()
         rows = set().union(*(rows[index] for rows, _ in by_size))
         more = candidates_of(shape, sorted(rows), until)
-        tell(f"{len(more)} candidates over {len(shape.atoms)} atoms, refuted by none of {len(rows)} samples")
+        if shape.atoms:
+            tell(f"{len(more)} candidates over {len(shape.atoms)} atoms, refuted by none of {len(rows)} samples")
         found += more
     return found
 

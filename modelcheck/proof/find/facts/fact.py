@@ -33,7 +33,7 @@ WIDE, NARROW = "wide", "narrow"
 LARGEST = 1 << 30
 """A table has no number as large as this."""
 NONE = -1
-"""In a table: no process."""
+"""What stands for `none` in a table."""
 
 Table = NDArray[np.int32]
 """A row for each fact: the number of its state, then its columns."""
@@ -91,6 +91,8 @@ def sort_of(of: Type) -> str | None:
     match of:
         case BoolType() | EnumType():
             return str(of)
+        case OptionType(EnumType() as inner):
+            return str(inner)
         case ProcessType(kind) | OptionType(ProcessType(kind)):
             return f"process/{kind}"
         case NatType() | IntType() | NumberType():
@@ -131,7 +133,8 @@ def facts_of(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
 
 def coded(value: Value, of: Type) -> int:
     """A value as it stands in a table."""
-    return of.values.index(value) if isinstance(of, EnumType) else NONE if value is None else int(value)
+    inner = of.of if isinstance(of, OptionType) else of
+    return NONE if value is None else inner.values.index(value) if isinstance(inner, EnumType) else int(value)
 
 
 def tables_of(protocol: Protocol, samples: Sequence[Sample]) -> Tables:

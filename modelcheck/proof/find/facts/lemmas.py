@@ -10,7 +10,7 @@ from itertools import permutations, product
 
 from oneleader.modelcheck.proof.find.atom import about, conjoined, equality, is_narrow, kind_named
 from oneleader.modelcheck.proof.find.backings import is_about_a_set
-from oneleader.modelcheck.proof.find.facts.fact import WIDE, Fact, Form, Tables, everyone, facts_of, sort_of
+from oneleader.modelcheck.proof.find.facts.fact import NONE, WIDE, Fact, Form, Tables, everyone, facts_of, sort_of
 from oneleader.modelcheck.proof.prose.clause_text import replaced
 from oneleader.spec.lint import nodes
 from oneleader.spec.protocol import (
@@ -39,7 +39,7 @@ from oneleader.spec.protocol import (
     Send,
     SetOf,
 )
-from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, ProcessType, SetType, is_number
+from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, OptionType, ProcessType, SetType, is_number
 
 ZERO = Constant(0, NAT)
 SOMEBODY = -2900
@@ -162,7 +162,7 @@ def _pairs(protocol: Protocol) -> Iterator[Pair]:
 
 def copies(protocol: Protocol, tables: Tables) -> Iterator[tuple[Pair, Lemma]]:
     """That a number and a value are those of some other fact, their origin, where it is so in some states of several
-    processes; with that origin. That is said where the number is not 0, or else where the value is not."""
+    processes; with that origin. That is said where the number is not 0, or else where there is a value."""
     first, second = facts_of(protocol, 0), facts_of(protocol, 1)
     seen = {
         pair: set(map(tuple, tables[first[pair.fact].name][:, (0, 1 + pair.number, 1 + pair.value)].tolist()))
@@ -179,6 +179,8 @@ def copies(protocol: Protocol, tables: Tables) -> Iterator[tuple[Pair, Lemma]]:
             supposed = _differ(number, ZERO)
         elif is_number(value.type) and not any(one for _, _, one in without):
             supposed = _differ(value, ZERO)
+        elif isinstance(value.type, OptionType) and all(one == NONE for _, _, one in without):
+            supposed = _differ(value, Constant(None, value.type))
         else:
             continue
         same = conjoined([equality(other.columns[origin.number], number), equality(source, value)])

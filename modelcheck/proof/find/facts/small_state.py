@@ -224,17 +224,17 @@ class State:
     def _choices(self, column: Expression) -> Iterator[tuple[int, Expression, dict[int, Symbolic]]]:
         """The values that a column may have: as in a table, as an expression, and what a variable in that stands
         for."""
+        if isinstance(column.type, OptionType):
+            yield NONE, Constant(None, column.type), {}
         match column.type:
             case ProcessType(kind) | OptionType(ProcessType(kind)):
                 some = Local(-1, "", ProcessType(kind))
                 for at, process in enumerate(self.world.setting.processes[kind]):
                     yield at, some, {some.identity: process}
-                if isinstance(column.type, OptionType):
-                    yield NONE, Constant(None, column.type), {}
             case BoolType():
                 yield 1, Constant(True, column.type), {}
-            case EnumType(values):
-                yield from ((coded(one, column.type), Constant(one, column.type), {}) for one in values)
+            case (EnumType(values) as of) | OptionType(EnumType(values) as of):
+                yield from ((coded(one, of), Constant(one, of), {}) for one in values)
             case _:
                 yield from ((one, Constant(one, NAT), {}) for one in range(1, self.world.clauses.most + 1))
 

@@ -89,3 +89,18 @@ def test_a_search_needs_values_for_three_processes():
     (size,) = prove(protocol, Wanted((2,), seconds=60.0), lambda _: None).sizes
     assert not size.proved
     assert not size.refused
+
+
+@pytest.mark.slow
+def test_a_value_may_be_of_an_enumeration_or_none():
+    was_offered = "forall n in node: n.kept != none implies exists o in node: o.offered == n.kept"
+    protocol = changed(
+        ("process node:", "type colour = red | blue\nprocess node:"),
+        ("int 0..2 = 0", "colour? = none"),
+        ("int 1..2", "colour"),
+        ("offered == 0", "offered == none"),
+        ("check small", f"safety was_offered: {was_offered}\ncheck small"),
+    )
+    proof = prove(protocol, PATIENT, lambda _: None)
+    assert proof.proved
+    assert "kept_from_v_of_offer" in proof.clauses

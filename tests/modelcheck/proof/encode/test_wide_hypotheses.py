@@ -1,0 +1,18 @@
+"""What says of two messages that there is a quorum, or none, has too many instances to be written out."""
+
+from oneleader.modelcheck.proof.discharge import files_of
+from oneleader.modelcheck.proof.scope import setting_of
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+from tests.modelcheck.proof.find.facts.kept_value import TEXT
+
+CLAUSE = """invariant passed:
+    forall offer(b, v) from p to a:
+        forall offer(c, w) from q to y: b < c and v != w implies not quorum({n in node if n.kept_in <= b})
+"""
+
+
+def test_it_is_given_as_it_is():
+    protocol = check(Source("passed.elect", TEXT + CLAUSE))[0]
+    files = files_of(setting_of(protocol, None), ("passed",), {})
+    assert any("(assert invariant-before/passed)" in one.text for one in files)
