@@ -397,6 +397,10 @@ def _show_part(proof: Proof, time_above: list[str]) -> None:
         print(text_of_clauses(proof.found))
     if proof.lacking is not None and not proof.shown:
         _show_lacking(proof.lacking)
+    if proof.unproved and proof.was_out_of_time:
+        print("  the search for an invariant ran out of time; --search-time gives it more")
+    if any(one.answer in UNDECIDED for size in proof.sizes if size.size is not None for one in size.answers):
+        print("  what is undecided at a fixed size may be shown with more --time")
     if proof.unproved:
         file = proof.original.source.name
         print(f"  with (more) clauses of yours in a file, go on: oneleader prove {file} --clauses FILE")

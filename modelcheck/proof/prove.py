@@ -73,6 +73,7 @@ class Proof:
     without: frozenset[FaultKind] = frozenset()
     beside: tuple[Proof, ...] = ()
     lacking: Lacked | None = None
+    was_out_of_time: bool = False
 
     @property
     def parts(self) -> tuple[Proof, ...]:
@@ -245,7 +246,7 @@ def _searched(
             if last is not None or unproved is not None:
                 break
             tell(f"no invariant within {wanted.search_seconds:g} s; going on with the spec's own clauses")
-            return _with_own(protocol, wanted, assumptions, tell, known)
+            return replace(_with_own(protocol, wanted, assumptions, tell, known), was_out_of_time=True)
         except Unprovable as problem:
             tell(f"the search does not cover {problem.reason}; going on with the spec's own clauses")
             return _with_own(protocol, wanted, assumptions, tell, known)

@@ -168,3 +168,10 @@ def test_what_is_no_clause_is_refused(clauses: str, said: str, tmp_path: Path) -
     found = run("prove", ELECTION, "--clauses", str(tmp_path / "my.invariant"))
     assert found.returncode == 2, found.stdout
     assert said in found.stderr
+
+
+@pytest.mark.slow
+def test_a_search_that_runs_out_of_time_says_so() -> None:
+    done = run("prove", RAFT, "--sizes", "3", "--search-time", "0.001", "--quiet")
+    assert done.returncode == 3
+    assert "ran out of time; --search-time gives it more" in done.stdout
