@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from oneleader.codegen.python.module import PythonNames, names_of
@@ -11,6 +12,7 @@ from oneleader.modelcheck.search.checks import Options, models_of
 from oneleader.modelcheck.semantics.model import Model, ProcessState, StepKind
 from oneleader.modelcheck.semantics.sampled_steps import Sample, sampled
 from oneleader.spec.clocks import without_time
+from oneleader.spec.founders import founded
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Value
 
@@ -53,12 +55,14 @@ def models_for(protocol: Protocol) -> list[Model]:
     """The smallest model of the spec's first check; and the next larger one of any check, as a majority of three is
     also half of them, rounded up. Raises SpecError where a `nat` has no bound.
 
-    The models have no time: what a step does to a process does not depend on when it happens."""
+    The models have no time: what a step does to a process does not depend on when it happens. All processes are
+    founders, as in the tests' runs."""
     protocol = without_time(protocol)
     first = min(models_of(protocol, protocol.checks[0], Options()), key=_total)
     every = [model for check in protocol.checks for model in models_of(protocol, check, Options())]
     larger = [model for model in every if _total(model) > _total(first)]
-    return [first, min(larger, key=_total)] if larger else [first]
+    chosen = [first, min(larger, key=_total)] if larger else [first]
+    return [replace(one, protocol=founded(one.protocol, one.sizes)) for one in chosen]
 
 
 def _total(model: Model) -> int:

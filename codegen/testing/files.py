@@ -16,6 +16,7 @@ from oneleader.codegen.templates import environment
 from oneleader.codegen.testing.faults import allowed
 from oneleader.codegen.testing.strategies import strategy_text
 from oneleader.codegen.testing.template_values import Drawn, DrawnRuns, DrawnValues, ListedSteps, Tested
+from oneleader.spec.founders import kind_of, told
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind, Protocol
 
 EXAMPLES, RUNS, FEWEST, FAULTS = 100, 100, 8, 30
@@ -88,6 +89,7 @@ def _tested(protocol: Protocol, place: Place) -> Tested:
         sha256=protocol.source.sha256,
         processes=processes,
         imports="\n".join(f"from {modules[kind]} import PROCESS as {name}" for kind, name in processes.items()),
+        founders=next(map(kind_of, told(protocol)), ""),
     )
 
 

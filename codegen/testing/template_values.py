@@ -22,6 +22,8 @@ class Tested:
     processes: Mapping[str, str]
     """What the tests call the description of each kind of process."""
     imports: str
+    founders: str
+    """The kind whose processes found the cluster, all of them; empty where members do not change."""
 
 
 @dataclass(frozen=True)

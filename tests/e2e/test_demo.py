@@ -141,7 +141,7 @@ def test_a_node_that_cannot_start_ends_it(tmp_path: Path) -> None:
     module.parent.mkdir(parents=True)
     module.write_text("import sys\nprint('no', file=sys.stderr)\nsys.exit(2)\n", encoding="utf-8")
     with pytest.raises(ExceptionGroup) as found:
-        asyncio.run(plain(package, NODES, (), None))
+        asyncio.run(plain(package, NODES, (), None, members_change=False))
     assert found.group_contains(CannotStart, match=r"node[123] has ended: no")
     assert left(tmp_path) == []
 
@@ -155,7 +155,7 @@ def test_what_a_node_sent_is_what_its_status_says(monkeypatch: pytest.MonkeyPatc
     async def main() -> None:
         process = await asyncio.create_subprocess_exec(sys.executable, "-c", "input()", stdin=subprocess.PIPE)
         member = Member(1, "node1", 0, 0, process, "runs")
-        cluster = Cluster(Path(), {1: member}, {})
+        cluster = Cluster(Path(), {1: member}, False, {})
         watching = asyncio.create_task(cluster.watch(1))
         async with asyncio.timeout(60):
             while member.status is None:
