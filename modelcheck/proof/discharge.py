@@ -232,16 +232,16 @@ def discharge(
 
 
 def _advised(size: _Asked, needs: Needs) -> Used:
-    """The clauses that a search has needed, with all that is taken for granted. What keeps quorums apart is given in
-    full."""
+    """The clauses that a search has needed, with all that is taken for granted. What keeps quorums apart, and what is
+    wide, is given in full."""
     found: Used = {}
     for one in size.obligations:
         granted = [held.name for held in one.hypotheses if held.name not in size.clauses]
-        apart = {held.name for held in one.hypotheses if only_denies_quorums(held.formula) or _is_wide(held)}
+        full = {held.name for held in one.hypotheses if only_denies_quorums(held.formula) or _is_wide(held)}
         found[one.name] = {}
         for goal in one.goals:
             named = (*needs.get((one.unit.name if one.unit is not None else "", goal.name), ()), goal.name)
-            whole = (name + EVERYWHERE * (name in apart) for name in dict.fromkeys(named) if name in size.clauses)
+            whole = (name + EVERYWHERE * (name in full) for name in dict.fromkeys(named) if name in size.clauses)
             found[one.name][goal.name] = (*granted, *whole)
     return found
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import product
+from typing import assert_never
 
 import z3
 
@@ -21,7 +22,19 @@ from oneleader.modelcheck.semantics.reference import values_of
 from oneleader.spec.environment import RECOVERY, Flag, Forgets, ProcessStep, may_be_down, steps_of_faults
 from oneleader.spec.founders import kind_of
 from oneleader.spec.protocol import Expression, Fault, Handler, Local, Message, OnInput, OnMessage, OnStart, OnTimeout
-from oneleader.spec.types import OptionType, ProcessType, Type, Value
+from oneleader.spec.types import (
+    BoolType,
+    EnumType,
+    IntType,
+    MapType,
+    NatType,
+    NumberType,
+    OptionType,
+    ProcessType,
+    SetType,
+    Type,
+    Value,
+)
 
 Own = Mapping[str, Held]
 """The state of a process: its variables by name, whether it is `UP`, and whether each timer is `armed`."""
@@ -219,8 +232,10 @@ class Process:
                 return self.words.setting.processes[kind][value]
             case OptionType(ProcessType(kind)) if value is not None:
                 return members(self.words.setting.processes[kind][value])
-            case _:
+            case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | SetType() | MapType():
                 return from_constant(value, of)
+            case _:
+                assert_never(of)
 
     def _faults(self) -> Iterator[Move]:
         """What happens to the network changes no process."""

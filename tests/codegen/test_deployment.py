@@ -105,8 +105,10 @@ def test_the_example_is_a_configuration(change: Any, tmp_path: Path) -> None:
 
 def test_the_example_has_every_setting_with_its_default() -> None:
     shown = tomllib.loads(_uncommented(RAFT["node.example.toml"]))
-    # What stands instead of members stands in a sentence; founders are shown where a spec has them.
-    assert set(shown) | {"coordination", "founders"} == {field.encode_name for field in msgspec.structs.fields(Config)}
+    changing = tomllib.loads(_uncommented(files("production_members")["node.example.toml"]))
+    # What stands instead of members stands in a sentence.
+    assert set(changing) | {"coordination"} == {field.encode_name for field in msgspec.structs.fields(Config)}
+    assert set(shown) == set(changing) - {"founders"}
     assert (shown["hints"], shown["insecure"]) == (True, False)
     for timer in PROCESS.timers.values():
         assert timer.name in shown["timers"]

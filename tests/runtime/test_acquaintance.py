@@ -343,6 +343,6 @@ def test_where_members_change_births_are_known_of_those_who_are_no_peers_yet() -
     later = Name("node", 7)
     for founders, known in ((None, {}), ("members", {later: 77})):
         process = replace(PROCESS, founders=founders)
-        met = Acquaintance(MemoryStorage(newborn()), ONE, ALL - {ONE}, process, "state", lambda _: None, pytest.fail)  # type: ignore[arg-type]
+        met = Acquaintance(MemoryStorage(newborn()), ONE, ALL - {ONE}, process, "state", lambda _: None, pytest.fail)
         met.noted(TWO, note(22, (later, 77)))
         assert met.known == known

@@ -38,7 +38,7 @@ from oneleader.spec.protocol import (
     Read,
     Underway,
 )
-from oneleader.spec.types import NAT, BoolType, EnumType, OptionType, ProcessType
+from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
 
 Known = Mapping[int, Symbolic]
 """What variables stand for, by their identities."""
@@ -235,8 +235,10 @@ class State:
                 yield 1, Constant(True, column.type), {}
             case (EnumType(values) as of) | OptionType(EnumType(values) as of):
                 yield from ((coded(one, of), Constant(one, of), {}) for one in values)
-            case _:
+            case NatType() | IntType() | NumberType():
                 yield from ((one, Constant(one, NAT), {}) for one in range(1, self.world.clauses.most + 1))
+            case _:
+                raise TypeError(f"no column is a {column.type}")
 
 
 def of_each(expression: Expression, kind: str | None) -> Expression:
