@@ -33,6 +33,7 @@ from oneleader.spec.protocol import (
     Self,
 )
 from oneleader.spec.settings import fault_named
+from oneleader.spec.source import Span
 from oneleader.spec.spread import pair_in
 from oneleader.spec.type_rules import expect_order
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
@@ -147,9 +148,12 @@ def property_of(item: syntax.PropertyItem, names: Names) -> Property:
     span = item.name.span
     lasts = _within(item, about, names)
     one = item.quorum is not None and item.quorum.one
-    return Property(
-        keyword, item.name.text, item.description, about, expression, then, span, quorum_of, without, lasts, one
-    )
+    is_own = quorum_of is not None and not one and _is_own(quorum_of, span, names)
+    said = (keyword, item.name.text, item.description, about, expression, then, span)
+    if is_own and keyword is PropertyKind.STAYS and about != quorum_of:
+        problem = f"each `{quorum_of}` has a quorum of its own here, and this is about a `{about}`"
+        raise names.report("E0313", problem, span, "of whose members?", f"say it of a `{quorum_of}`")
+    return Property(*said, quorum_of, without, lasts, one, is_own)
 
 
 def _within(item: syntax.PropertyItem, about: str | None, names: Names) -> int | None:
@@ -169,14 +173,25 @@ def _within(item: syntax.PropertyItem, about: str | None, names: Names) -> int |
     return length
 
 
+def _is_own(kind: str, span: Span, names: Names) -> bool:
+    """Whether each process of a kind says for itself what a quorum of that kind is."""
+    defined = names.definitions.get("quorum")
+    if (
+        defined is None
+        or defined.kind is None
+        or [one.type for one in defined.parameters] != [SetType(ProcessType(kind))]
+    ):
+        majority(ProcessType(kind), names)
+        return False
+    if defined.kind != kind:
+        problem = f"each `{defined.kind}` has a quorum of its own here, and it is of `{kind}`"
+        raise names.report("E0313", problem, span, "of whose members?", "say who stays in the property itself")
+    return True
+
+
 def _quorum_of(written: syntax.QuorumPart, names: Names) -> str:
     """The kind of which a quorum stays, where a `recovers` or a `stays` counts on no more than that."""
     kind = names.kind_named(written.kind) if written.kind is not None else names.leading or names.sole_kind()
-    if written.one and kind is not None:
-        return kind
     if kind is None:
         raise names.report("E0203", "a quorum of which kind?", written.span, "", "say `with a quorum of KIND`")
-    if majority(ProcessType(kind), names).kind is not None:
-        problem = "each process has a quorum of its own here"
-        raise names.report("E0313", problem, written.span, "of whose members?", "say who stays in the property itself")
     return kind

@@ -720,6 +720,8 @@ class Property:
     takes at most; None where it need not come about."""
     one_is_enough: bool = False
     """That not a quorum of `quorum_of` is left in a `recovers`, but a single process."""
+    quorum_is_own: bool = False
+    """That each process of `quorum_of` says by its own variables what a quorum is."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -85,6 +85,8 @@ LARGEST_PROJECTION = 4_000
 """Projected states at most; variables of many values are left out until the projection is no larger."""
 LARGEST_UNIVERSE = 2_000
 """Messages to one receiver at most; with more, nothing is reduced."""
+MOST_EFFORT = 5 * MOST
+"""Most of it is looked up, not run again; and where messages carry sets, hardly any search ends without this."""
 
 Local = tuple[Value, ...]
 
@@ -121,7 +123,7 @@ def dead_messages(
     for kind in model.protocol.kinds:
         if kind.name in receiving:
             try:
-                found.append(_for_kind(model, kind.name, above, Effort(MOST, until), covers))
+                found.append(_for_kind(model, kind.name, above, Effort(MOST_EFFORT, until), covers))
             except GaveUp as problem:
                 found.append(DeadMessages(kind.name, (), (), {}, str(problem)))
     return tuple(found)

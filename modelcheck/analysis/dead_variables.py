@@ -25,6 +25,7 @@ from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.definitions import children
 from oneleader.spec.environment import Forgets, forgotten
 from oneleader.spec.lint import bodies, nodes
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import (
     Apply,
     Assert,
@@ -201,6 +202,8 @@ def _observed(protocol: Protocol) -> set[tuple[str, str]]:
     whole: list[object] = [*protocol.properties]
     if protocol.leader is not None:
         whole.append(protocol.leader)
+    if any(claim.quorum_is_own for claim in protocol.properties):  # it is asked who may be gone
+        whole.append(protocol.definition(QUORUM).body)
     found: set[tuple[str, str]] = set()
     while whole:
         for part in nodes(whole.pop()):

@@ -30,7 +30,7 @@ from oneleader.modelcheck.liveness.late_outcome import Late, lateness
 from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped, compiled, goals_of, graph
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.recovers import asked_of, mask_of, watch_of
-from oneleader.modelcheck.liveness.reference_recovers import calm_steps, silenced, while_faulty
+from oneleader.modelcheck.liveness.reference_recovers import calm_steps, is_asked, silenced, while_faulty
 from oneleader.modelcheck.native.behaviour import EnginesDisagree, followed
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.engine import Words
@@ -288,7 +288,7 @@ class _Run:
         taken, last = followed(while_faulty(whole), [self._through(words) for words in path])
         wanted = self.after.words(self.ways.begin)
         for gone in self.groups:
-            if reference.is_asked(whole, last, gone):
+            if is_asked(whole, self.claim, last, gone):
                 seed = silenced(whole, last, gone)
                 if explorer.canonicalise(explorer.encode(seed)) == wanted:
                     return [one.step for one in taken], seed, gone

@@ -6,7 +6,7 @@ from oneleader.modelcheck.liveness.late_outcome import lateness
 from oneleader.modelcheck.liveness.not_shown import NotShown
 from oneleader.modelcheck.liveness.phases import WRONG
 from oneleader.modelcheck.liveness.recovers import asked_of
-from oneleader.modelcheck.liveness.reference_recovers import all_here, holds, without_what_goes_nowhere
+from oneleader.modelcheck.liveness.reference_recovers import all_here, holds, is_asked, without_what_goes_nowhere
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import process_state, ticked
 from oneleader.modelcheck.traces.trace import Trace, Violation
@@ -48,7 +48,7 @@ def _gone(model: Model, claim: Property, state: State) -> tuple[Name, ...]:
     gone = tuple(name for names in model.names for name in names if not process_state(model, state, name).up)
     if state.sides or not all_here(model, state, gone):
         raise NotShown("somebody is paused or cut off where nothing is to go wrong any more")
-    if set(gone) not in [set(some) for some in asked_of(model, claim)[0]]:
+    if set(gone) not in [set(some) for some in asked_of(model, claim)[0]] or not is_asked(model, claim, state, gone):
         raise NotShown(f"it is not asked what happens with {' and '.join(map(str, gone)) or 'nobody'} gone for good")
     return gone
 

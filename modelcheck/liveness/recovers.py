@@ -14,7 +14,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from itertools import combinations
 from operator import eq
 from typing import TypeVar
 
@@ -24,12 +23,12 @@ from oneleader.modelcheck.liveness.out_of_reach import OutOfReach
 from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped, compiled, goals_of, graph
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
+from oneleader.modelcheck.liveness.staying import who_may_be_gone
 from oneleader.modelcheck.native.behaviour import followed
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.state_layout import Unsupported
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
-from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import initial, steps
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.protocol import Property
@@ -75,30 +74,10 @@ class Found:
         return self.stopped is None and not self.lost and not self.cut
 
 
-def groups_of(model: Model, kind: str) -> tuple[tuple[Name, ...], ...]:
-    """Whom a quorum of a kind can do without: for each least quorum, all others of the kind."""
-    names = model.names[model.kind_index[kind]]
-    numbers = range(len(names))
-    quorums: list[frozenset[int]] = []
-    for size in range(len(names) + 1):
-        for some in map(frozenset, combinations(numbers, size)):
-            if not any(one <= some for one in quorums) and is_quorum(model, kind, some):
-                quorums.append(some)
-    return tuple(tuple(name for name in names if name.number not in some) for some in quorums)
-
-
-def all_but_one(model: Model, kind: str) -> tuple[tuple[Name, ...], ...]:
-    """For each process of a kind, all others of the kind."""
-    names = model.names[model.kind_index[kind]]
-    return tuple(tuple(name for name in names if name != one) for one in names)
-
-
 def asked_of(model: Model, claim: Property) -> tuple[Sequence[tuple[Name, ...]], Phase]:
     """Who may be gone, group by group (mostly: nobody), and what may happen then. Where there is no quorum at all, or
     it takes everybody, nobody may be."""
-    groups: tuple[tuple[Name, ...], ...] = ()
-    if claim.quorum_of is not None:
-        groups = all_but_one(model, claim.quorum_of) if claim.one_is_enough else groups_of(model, claim.quorum_of)
+    groups = who_may_be_gone(model, claim)
     # Time waits for a message that has been under way for as long as it may: it has to arrive, whoever sent it.
     left = Phase.LEFT if model.protocol.timed else Phase.CUT_OFF
     return (groups, left) if any(groups) else (((),), Phase.CALM)
@@ -226,11 +205,11 @@ class _Ways:
 
         taken, last = followed(reference.while_faulty(whole), [through(words) for words in path])
         target = self.after.words(number)
+        (claim,) = whole.protocol.properties
         for gone in self.groups:
-            if reference.is_asked(whole, last, gone):
-                seed = reference.silenced(whole, last, gone) if gone else last
-                if explorer.canonicalise(explorer.encode(seed)) == target:
-                    return taken, seed, gone
+            seed = reference.calm_begins(whole, claim, last, gone, self.phase)
+            if seed is not None and explorer.canonicalise(explorer.encode(seed)) == target:
+                return taken, seed, gone
         raise AssertionError("a state comes from none that was reached")
 
 
@@ -309,8 +288,7 @@ def _plain(
         (origin, gone, seed)
         for origin in parents
         for gone in groups
-        if reference.is_asked(whole, origin, gone)
-        and (seed := reference.silenced(whole, origin, gone) if gone else origin) in (lost or cut)
+        if (seed := reference.calm_begins(whole, claim, origin, gone, phase)) is not None and seed in (lost or cut)
     ]
     origin, gone, seed = seeds[0]
     shown = 0

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import (
     Watched,
-    all_here,
     calm_steps,
     holds,
+    is_asked,
     leading_to,
     reachable,
     silenced,
@@ -25,11 +25,6 @@ from oneleader.spec.protocol import Property
 
 OWED = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
 """What is done without anybody's good will."""
-
-
-def is_asked(model: Model, state: State, gone: Sequence[Name]) -> bool:
-    """Whether time is counted from a state when some are gone for good: where all others are up and go on."""
-    return all_here(model, state, gone)
 
 
 def is_of_a_link(bound: str) -> bool:
@@ -74,7 +69,7 @@ def lateness(
         silenced(model, state, gone)
         for state in reachable(model, watched)
         for gone in groups
-        if is_asked(model, state, gone)
+        if is_asked(model, claim, state, gone)
     }
     ahead: dict[State, list[State]] = {}
     ticks: dict[State, list[State]] = {}

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.phases import WRONG, Phase
+from oneleader.modelcheck.liveness.staying import is_least_quorum
 from oneleader.modelcheck.semantics.evaluate import evaluate, scope_of
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import crashed, initial, is_paused, process_state, steps
@@ -83,10 +84,17 @@ def silenced(model: Model, state: State, gone: Sequence[Name]) -> State:
     return without_what_goes_nowhere(model, state._replace(processes=processes, sides=()))
 
 
-def is_asked(model: Model, state: State, gone: Sequence[Name]) -> bool:
+def calm_begins(model: Model, claim: Property, state: State, gone: Sequence[Name], phase: Phase) -> State | None:
+    """What a state has become where nothing goes wrong any more; None if it is not asked about."""
+    if phase is Phase.CALM:
+        return state
+    return silenced(model, state, gone) if is_asked(model, claim, state, gone) else None
+
+
+def is_asked(model: Model, claim: Property, state: State, gone: Sequence[Name]) -> bool:
     """Whether it is asked of a state what the others can do when some are gone for good: not where somebody else is
     down or paused as well. Who comes back does so in another state, of which it is asked."""
-    return not gone or all_here(model, state, gone)
+    return all_here(model, state, gone) and is_least_quorum(model, claim, state, gone)
 
 
 def all_here(model: Model, state: State, gone: Sequence[Name] = ()) -> bool:
@@ -155,10 +163,10 @@ def recovery(
     from which a goal can be reached; those from which it cannot; those from which none was found, though some way on
     passes a bound."""
     seeds = [
-        silenced(model, state, some) if some else state
+        seed
         for state in reachable(model, watched)
         for some in gone
-        if is_asked(model, state, some)
+        if (seed := calm_begins(model, claim, state, some, phase)) is not None
     ]
     successors, cut = future(seeds, lambda state: calm_steps(model, state, phase), watched)
     goals = {state for state in successors if holds(model, claim, claim.expression, state)}

@@ -92,9 +92,9 @@ def _lost(trace: Trace, claim: Property) -> Violation:
         last = _followed(reference.while_faulty(whole), trace)[-1]
         reasons = []
         for gone in groups:
-            if not reference.is_asked(whole, last, gone):
+            if (seed := reference.calm_begins(whole, claim, last, gone, phase)) is None:
                 continue
-            reason, size, bounds = _ahead(whole, claim, last, gone, phase)
+            reason, size, bounds = _ahead(whole, claim, seed, gone, phase)
             if not reason:
                 return violation_of(model, claim, gone, size, True, bounds)
             reasons.append(reason)
@@ -102,7 +102,7 @@ def _lost(trace: Trace, claim: Property) -> Violation:
 
 
 def _ahead(
-    whole: Model, claim: Property, state: State, gone: Sequence[Name], phase: Phase
+    whole: Model, claim: Property, seed: State, gone: Sequence[Name], phase: Phase
 ) -> tuple[str, int, tuple[str, ...]]:
     """Why a goal may still come about (empty: it cannot), how many states can be reached, and what stopped steps."""
     count = 0
@@ -113,7 +113,6 @@ def _ahead(
         if count > MOST_STATES:
             raise NotShown(f"more than {MOST_STATES:,} states can be reached from here: too many to look at them all")
 
-    seed = reference.silenced(whole, state, gone) if gone else state
     ahead, cut = reference.future([seed], lambda one: reference.calm_steps(whole, one, phase), watched)
     without = f" with {' and '.join(map(str, gone))} gone" if gone else ""
     if any(reference.holds(whole, claim, claim.expression, one) for one in ahead):

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import caps
-from oneleader.modelcheck.liveness.recovers import groups_of
+from oneleader.modelcheck.liveness.staying import groups_of, least_quorums_of
 from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.modelcheck.semantics.reference import initial
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.protocol import Bound, FaultKind, Network, OnInput, Property, Timing
@@ -22,11 +23,17 @@ ROOM = 4
 
 def spared_of(model: Model, claim: Property) -> Iterator[tuple[Name, ...]]:
     """A process of which the claim may be true, with a least quorum that it is in; where it is in none, with one of
-    the others. Where processes begin alike, one such choice stands for all. None where there is no quorum."""
+    the others. Where processes begin alike, one such choice stands for all. None where there is no quorum. Where
+    each has its own, they are those that it has at the beginning."""
     assert claim.about is not None and claim.quorum_of is not None
     of_quorum = model.names[model.kind_index[claim.quorum_of]]
-    quorums = [frozenset(of_quorum) - set(others) for others in groups_of(model, claim.quorum_of)]
+    start = initial(model).state
+    assert start is not None
     for subject in model.names[model.kind_index[claim.about]]:
+        if claim.quorum_is_own:
+            quorums = list(least_quorums_of(model, start, subject))
+        else:
+            quorums = [frozenset(of_quorum) - set(others) for others in groups_of(model, claim.quorum_of)]
         with_it = [some for some in quorums if subject in some] or quorums
         for some in with_it[:1] if begin_alike(model, claim.quorum_of) else with_it:
             yield (subject, *sorted(some - {subject}))

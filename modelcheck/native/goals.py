@@ -13,6 +13,7 @@ from oneleader.modelcheck.native.labels import SHIFT_BITS, SORT_BITS, TICK, Sort
 from oneleader.modelcheck.native.rows import block_masks
 from oneleader.modelcheck.native.world import forgetting
 from oneleader.spec.environment import Flag, Forgets
+from oneleader.spec.own_quorum import own_quorum
 
 
 def definitions(e: Emission, goals: Goals) -> str:
@@ -44,9 +45,9 @@ def goals_and_silence(e: Emission, goals: Goals) -> str:
         "    uint64_t rows[ROW_WORDS], packed[MODEL_WORDS];\n    unpack(state, rows);\n    (void)gone; (void)phase;\n"
         + "\n".join([*_silenced(e, goals), *(_history(e) if goals.elects else ())])
         + "\n    drop_what_goes_nowhere(rows);\n    pack(rows, packed);\n    model_canonical(packed, out);\n}\n\n"
-        "static int model_down_besides(const uint64_t *state, uint64_t gone)\n{\n"
+        "static int model_is_not_asked(const uint64_t *state, uint64_t gone)\n{\n"
         "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n    (void)gone; (void)rows;\n"
-        + ("" if goals.elects else "\n".join(_down_besides(e)))
+        + ("" if goals.elects else "\n".join([*_down_besides(e), *_no_least_quorum(e)]))
         + "\n    return 0;\n}"
     )
 
@@ -58,6 +59,24 @@ def _down_besides(e: Emission) -> Iterator[str]:
         able = is_able(e, kind, row) if e.layout.has_crash else f"!{flag(e, kind, Flag.PAUSED, row)}"
         yield e.processes(index, f"    if (!({able}) && !(gone >> ({first} + me) & 1)) return 1;\n")
         first += e.model.sizes[index]
+
+
+def _no_least_quorum(e: Emission) -> Iterator[str]:
+    """As `is_least_quorum` of `modelcheck.liveness.staying`, where each process has its own."""
+    protocol = e.model.protocol
+    own = own_quorum(protocol)
+    if own is None or own.kind is None or not any(claim.quorum_is_own for claim in protocol.properties):
+        return
+    index = e.model.kind_index[own.kind]
+    size, some = e.model.sizes[index], f"l{own.parameters[0].identity}"
+    body = expression(own.body, replace(e.context("rows"), kind=own.kind))
+    yield f"    const uint64_t all = UINT64_C({2**size - 1}), left = all & ~(gone >> {sum(e.model.sizes[:index])});"
+    yield f"    for (int out = -1; out < {size}; out++) {{"
+    yield f"    const uint64_t {some} = out < 0 ? left : left & ~(UINT64_C(1) << out);"
+    yield f"    if (out >= 0 && {some} == left) continue;"
+    yield f"    int is_enough = {some} != 0;"
+    yield e.processes(index, f"    if ({some} >> me & 1 && !({body})) is_enough = 0;")
+    yield "    if (out < 0 ? !is_enough && left != all : is_enough) return 1;\n    }"
 
 
 def _silenced(e: Emission, goals: Goals) -> Iterator[str]:

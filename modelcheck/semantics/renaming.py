@@ -26,6 +26,7 @@ from oneleader.modelcheck.semantics.model import (
     order_of,
     packet_order,
 )
+from oneleader.spec.founders import kind_of, told
 from oneleader.spec.protocol import OnInput
 from oneleader.spec.types import (
     BoolType,
@@ -47,8 +48,9 @@ Renaming = dict[str, tuple[int, ...]]
 
 def begin_alike(model: Model, kind: str) -> bool:
     """Whether one process of a kind stands for all: nothing tells them apart at the beginning."""
-    of = model.protocol.kind(kind)
-    return not of.ordered and all(variable.given is None for variable in of.variables)
+    of, everyone = model.protocol.kind(kind), frozenset(range(model.size(kind)))
+    all_found = all(one.initial == everyone for one in told(model.protocol) if kind_of(one) == kind)
+    return not of.ordered and all_found and all(variable.given is None for variable in of.variables)
 
 
 def renamings(model: Model) -> list[Renaming]:

@@ -153,6 +153,8 @@ def _missing_lines(found: Found | Late) -> Iterator[str]:
     away = "down for good" if isinstance(found, Late) else "down and cut off"
     if found.claim.one_is_enough:
         yield f"      with all {kind}s but one {away}, whichever is left"
+    elif found.claim.quorum_is_own:
+        yield f"      with any {kind}s {away}, as long as those who stay are a quorum to each of them"
     elif found.gone:
         gone = f"any {found.gone} {kind}s" if found.gone > 1 else f"any one {kind}"
         yield f"      with {gone} {away}, as long as a quorum stays"

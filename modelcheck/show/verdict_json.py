@@ -75,7 +75,7 @@ class Recovers(Part):
     explored: Annotated[Count, said("All states that were looked at in the calm.")]
     out_of_reach: Annotated[Count, said("States from which it cannot come about.")]
     not_found: Annotated[Count, said("States from which no way was found, though a bound stopped steps.")]
-    gone: Annotated[Count, said("How many processes may be gone for good.")]
+    gone: Annotated[Count, said("How many processes may be gone for good; at most, where each has its own quorum.")]
     within_ms: Annotated[
         Positive | UnsetType,
         said("Of a `recovers ... within`, as are the keys after it: how long it is to take at most."),

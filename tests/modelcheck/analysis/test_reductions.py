@@ -100,7 +100,7 @@ check quick: 2 nodes, term <= BOUND
 def test_what_is_too_much_to_list_is_not_listed(
     parameters: str, arguments: str, names: str, bound: int, kept: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("oneleader.modelcheck.analysis.dead_messages.MOST", 10_000)
+    monkeypatch.setattr("oneleader.modelcheck.analysis.dead_messages.MOST_EFFORT", 10_000)
     text = WIDE.replace("PARAMETERS", parameters).replace("ARGUMENTS", arguments).replace("NAMES", names)
     reductions = reductions_of(small(text.replace("BOUND", str(bound))))
     assert reductions.left_out == ((f"dead messages off for node: {kept}",) if kept else ())
