@@ -362,7 +362,9 @@ def _answered(ask: Ask, size: _Asked, guide: Mapping[str, Uses]) -> SizeProof:
     }
     new, refused = _with_all(ask, size, unguided)
     uses = {one.name: {**guide.get(one.name, {}), **new.get(one.name, {})} for one in size.obligations}
-    answers = _round(ask, size, uses, refused, {})
+    # Among many messages it takes minutes to find that a guide is not enough, and seconds to find out what is.
+    is_hasty = size.has_many_messages and any(guide.values())
+    answers = _round(Ask(ask.pool, min(ask.seconds, GUIDED_SECONDS)) if is_hasty else ask, size, uses, refused, {})
     missing = {
         one.file.name: [goal for goal in one.open if (one.file.name, goal) not in refused]
         for one in answers[len(size.quorums) :]
@@ -372,7 +374,7 @@ def _answered(ask: Ask, size: _Asked, guide: Mapping[str, Uses]) -> SizeProof:
         for name, goals in missing.items():
             kept = {goal: held for goal, held in uses[name].items() if goal not in goals}
             uses[name] = {**kept, **again.get(name, {})}
-        known = {one.file.text: one for one in answers}
+        known = {one.file.text: one for one in answers if one.shown or not is_hasty}
         answers = _round(ask, size, uses, {**refused, **still}, known)
     return SizeProof(size.size, described(size.setting), answers, "", uses)
 
