@@ -228,7 +228,7 @@ def _time_passes(e: Emission, united: United) -> Iterator[str]:
 
 def _follows(e: Emission, clock: TimerClock, united: United) -> str:
     """A timer of the other, while time passes. What its handler makes of a copy of the process's row has to be what the
-    row is when the timer is off."""
+    row is when the timer is off, but for dead variables."""
     index = e.model.kind_index[clock.kind]
     kind = e.model.protocol.kinds[index]
     words, row, count = e.layout.rows[index].words, e.row(index, "me", "rows"), f"{clock.kind}__{clock.variable}"
@@ -243,7 +243,10 @@ def _follows(e: Emission, clock: TimerClock, united: United) -> str:
                 set_{clock.kind}___armed_{clock.timer}(z, 0);
                 copy_words(off, z, {words});
                 set_{count}(off, {NOT_ARMED});
-                if ({handled}(w, from, base, z, me, STEP) != HANDLED || !same_words(z, off, {words})) {{
+                const enum handled fired = {handled}(w, from, base, z, me, STEP);
+                settle_{clock.kind}(z);
+                settle_{clock.kind}(off);
+                if (fired != HANDLED || !same_words(z, off, {words})) {{
                     follows = 0;
                     break;
                 }}

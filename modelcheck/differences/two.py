@@ -126,7 +126,7 @@ def events(two: Two, before: Both) -> Iterator[Event]:
         if successor.state is not None and _same(two.settled(before._replace(mine=successor.state)), now):
             continue  # it is no step, or one of no consequence
         step = successor.step
-        follows = _passed(two.other, before.other) if step.kind is StepKind.TICK else other.get(key)
+        follows = _passed(two, before.other) if step.kind is StepKind.TICK else other.get(key)
         if follows is None and step.kind is not StepKind.TICK:
             follows = Successor(step, before.other, None, None, frozenset(), ())
         yield _met(two, successor, follows)
@@ -164,8 +164,9 @@ def _same(one: Both, other: Both) -> bool:
 # Time ----------------------------------------------------------------------------------------------------------------
 
 
-def _passed(model: Model, state: State) -> Successor | None:
-    """The state a tick later; None where a timer has to fire first, and that does something."""
+def _passed(two: Two, state: State) -> Successor | None:
+    """The state of the other a tick later; None where a timer has to fire first, and that makes a difference."""
+    model, idle = two.other, two.idle[1] if two.idle is not None else Idle(two.other)
     clocks = model.protocol.clocks
     assert clocks is not None
     for clock in clocks.timers:
@@ -180,7 +181,9 @@ def _passed(model: Model, state: State) -> Successor | None:
                 values=(*process.values[:at], NOT_ARMED, *process.values[at + 1 :]),
                 armed=(*process.armed[:position], False, *process.armed[position + 1 :]),
             )
-            if fired is None or fired.process != off or fired.sent:
+            if fired is None or fired.process is None or fired.sent:
+                return None
+            if idle.settled(clock.kind, fired.process) != idle.settled(clock.kind, off):
                 return None
             of_kind = (*state.processes[index][:number], off, *state.processes[index][number + 1 :])
             state = state._replace(processes=(*state.processes[:index], of_kind, *state.processes[index + 1 :]))

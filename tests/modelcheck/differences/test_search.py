@@ -237,3 +237,48 @@ def test_the_native_search_gives_each_process_the_same_in_both() -> None:
 def test_what_is_given_otherwise_is_not_compared() -> None:
     with pytest.raises(Incomparable, match="given other things"):
         two_of(changed("1..3", "1..4", GIVEN), old=GIVEN)
+
+
+WAITING = """protocol waiting
+
+process node:
+    asking: bool = false
+    late: bool = false
+    timer asked: 1 s
+    timer pace: 3 s
+
+timed: tick 1 s
+
+on start:
+    reset pace
+
+on timeout pace:
+    reset pace
+
+input ask() if not asking:
+    asking := true
+    late := false
+    reset asked
+
+on timeout asked:
+    late := true
+
+input give_up() if asking:
+    asking := false
+    late := true
+    stop asked
+
+message told()
+
+action tell if asking and late:
+    broadcast told()
+
+check quick: 1 node
+"""
+
+
+@needs_compiler
+def test_a_timer_that_sets_what_nobody_reads_does_not_hold_time_up() -> None:
+    two = two_of(WAITING, old=changed("    stop asked\n", "", WAITING))
+    assert two.idle is not None and [one.variable for one in two.idle[1].variables] == ["late"]
+    assert (native(two, Limits()).run, plain.search(two, Limits()).run) == (None, None)
