@@ -156,3 +156,11 @@ def remarks() -> Callable[[str], None]:
             print(f"oneleader: {remark}", file=sys.stderr, flush=True)
 
     return remarked
+
+
+def core_named(spec: Path, full: Protocol) -> Path | None:
+    """The core that a spec names: the file beside it, or else a shipped one."""
+    if full.refines is None:
+        return None
+    beside = existing(spec).with_name(f"{full.refines.core}.elect")
+    return beside if beside.is_file() else Path(full.refines.core)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from click.exceptions import Exit
 
 from oneleader.commands.check import checks_of, only_of
-from oneleader.commands.console import fail, printing, problems_told, read, show_report
+from oneleader.commands.console import core_named, fail, printing, problems_told, read, show_report
 from oneleader.commands.options.checking import MutateOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.spreading import cores_on
@@ -34,14 +34,15 @@ def run(request: MutateOptions) -> None:
     if request.each is not None and not request.each > 0:
         fail("--each: expected more than 0 seconds")
     protocol = read(request.spec)
+    named = None if request.properties else core_named(request.spec, protocol)
+    core = None if named is None else read(named)
     checks = checks_of(protocol, request)
     options = Options(Limits(memory_bytes=free_memory()), only=only_of(protocol, request.properties))
     with cores_on(request.on, request.jobs) as cores, problems_told(), progress_line(request.progress) as told:
         told("planting mistakes")
         jobs = request.jobs or os.cpu_count() or 1
-        work = Surveying(
-            protocol, checks, options, jobs, request.seconds or 0.0, _telling(told), request.each or 0.0, cores
-        )
+        seconds, each = request.seconds or 0.0, request.each or 0.0
+        work = Surveying(protocol, checks, options, jobs, seconds, _telling(told), each, cores, core)
         try:
             survey = work.of()
         except Violated as problem:

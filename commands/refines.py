@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import json
 import sys
-from pathlib import Path
 
 from click.exceptions import Exit
 
-from oneleader.commands.console import existing, fail, printing, read, show_report
+from oneleader.commands.console import core_named, fail, printing, read, show_report
 from oneleader.commands.options.checking import RefinesOptions
 from oneleader.commands.progress import progress_line
 from oneleader.modelcheck.proof.encode.setting import Unprovable
@@ -17,7 +16,6 @@ from oneleader.modelcheck.refinement.as_text import report
 from oneleader.modelcheck.refinement.pair import NoPair, paired
 from oneleader.modelcheck.refinement.verdict import refines
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.spec.protocol import Protocol
 
 LARGEST = 15
 
@@ -30,7 +28,10 @@ def run(request: RefinesOptions) -> None:
     if not words or not all(word in map(str, range(1, LARGEST + 1)) for word in words):
         fail(f"--sizes: expected numbers from 1 to {LARGEST}, as in 3,4,5")
     full = read(request.spec)
-    core = read(request.core or _named(request.spec, full))
+    named = request.core or core_named(request.spec, full)
+    if named is None:
+        fail(f"{request.spec} names no core: write `refines NAME` in it, or say --core SPEC")
+    core = read(named)
     try:
         with progress_line(request.progress) as told:
             found = refines(paired(full, core), sorted(set(map(int, words))), request.seconds, told)
@@ -45,11 +46,3 @@ def run(request: RefinesOptions) -> None:
         else:
             show_report(report(found))
     raise Exit(EXIT_STATUS[found.answer])
-
-
-def _named(spec: Path, full: Protocol) -> Path:
-    """The core that a spec names: the file beside it, or else a shipped one."""
-    if full.refines is None:
-        fail(f"{spec} names no core: write `refines NAME` in it, or say --core SPEC")
-    beside = existing(spec).with_name(f"{full.refines.core}.elect")
-    return beside if beside.is_file() else Path(full.refines.core)

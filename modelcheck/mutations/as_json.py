@@ -35,7 +35,7 @@ class MistakePart(Part):
         Literal["noticed", "not noticed", "no difference", "unknown", "not tried"],
         said("`no difference`: within the bounds, whoever looks on sees none in any run."),
     ]
-    by: Annotated[str | None, said("Which property notices it first, or `coverage`.")]
+    by: Annotated[str | None, said("Which property notices it first, or `coverage`, or `refines`.")]
     why: Annotated[str, said("Why it is noticed, or why nothing is known; else empty.")]
     within: Annotated[str, said("The size at which that was found, in words; else empty.")]
     length: Annotated[Count | None, said("Of the shortest run that shows it; null where none does.")]

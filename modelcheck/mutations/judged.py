@@ -14,6 +14,7 @@ from oneleader.modelcheck.differences.found import Searched
 from oneleader.modelcheck.differences.search import search
 from oneleader.modelcheck.differences.shown import shown
 from oneleader.modelcheck.differences.two import Two
+from oneleader.modelcheck.mutations.cores import REFINES, Core
 from oneleader.modelcheck.mutations.planted import Mutation
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED, trying_no_harder
 from oneleader.modelcheck.search.alarm import Alarm, interrupted_after
@@ -97,7 +98,7 @@ class Question(Enum):
 class Judge:
     """Judges mistakes in one spec by one check. `claims` are the properties that hold of the spec: no others are asked;
     None asks all. `each` is how many seconds a mistake is looked at for at most; 0: as long as it takes. `at_first` are
-    the bytes of states for which no compiler is made to try hard."""
+    the bytes of states for which no compiler is made to try hard. The spec refines the `core`, if there is one."""
 
     protocol: Protocol
     check: Check
@@ -105,6 +106,7 @@ class Judge:
     claims: frozenset[str] | None = None
     each: float = 0.0
     at_first: int = A_LITTLE
+    core: Core | None = None
 
     def __call__(self, before: Judged, question: Question, until: float = 0.0) -> Judged:
         """What this check adds to what is known, by a time of the clock, if there is one."""
@@ -138,7 +140,7 @@ class Judge:
     def _asked(self, mutation: Mutation, question: Question, until: float) -> Fate | None:
         match question:
             case Question.FATE:
-                return self._noticed(mutation, until) or self._difference(mutation, until)
+                return self._strays(mutation) or self._noticed(mutation, until) or self._difference(mutation, until)
             case Question.DIFFERENCE:
                 return self._difference(mutation, until)
             case Question.NOTICED:
@@ -152,6 +154,10 @@ class Judge:
             return self.options
         left = max(until - time.monotonic(), 0.001)
         return replace(self.options, limits=replace(self.options.limits, seconds=left))
+
+    def _strays(self, mutation: Mutation) -> Noticed | None:
+        why = self.core and self.core.why_not(mutation.protocol)
+        return Noticed(REFINES, None, f"{self.core.size} of each kind", why) if self.core and why else None
 
     def _noticed(self, mutation: Mutation, until: float) -> Noticed | Unknown | None:
         """None where no property notices it."""

@@ -11,8 +11,10 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from multiprocessing import active_children, get_context
+from typing import TypeVar
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
+from oneleader.modelcheck.mutations.cores import REFINES, Core
 from oneleader.modelcheck.mutations.judged import A_LITTLE, SOME, Alike, Judge, Judged, Question, Unknown, Unnoticed
 from oneleader.modelcheck.mutations.planted import Mutation, planted
 from oneleader.modelcheck.parts.ray_sweeps import submitted
@@ -26,6 +28,7 @@ MEMORY, TIMES = 2**27, 4
 """For the states of a changed spec: so many bytes, and as many times those of the spec itself. A limit of time would
 end a search elsewhere on a busy machine."""
 
+Found = TypeVar("Found")
 Told = Callable[[Judged, int, int], None]
 """Called with each mistake as it is judged, how many have been by this check, and how many are to be."""
 
@@ -77,6 +80,8 @@ class Surveying:
     each: float = 0.0
     cluster_cores: int = 0
     """So many at once are judged on the cluster that is connected instead, if any."""
+    core: Protocol | None = None
+    """What the spec claims to refine."""
     _found: dict[int, Judged] = field(default_factory=dict)
     _asked: list[Asked] = field(default_factory=list)
     _until: float = 0.0
@@ -88,7 +93,7 @@ class Surveying:
         self._until = began + self.seconds if self.seconds else 0.0
         interrupted, is_over = False, True
         try:
-            mutations = mutations or _all(self.protocol, self.seconds)
+            mutations = mutations or _in_time(lambda: planted(self.protocol), self.seconds)
             for check in self.checks:
                 if not self._asked:
                     left = {
@@ -125,6 +130,11 @@ class Surveying:
             if verdict is None:
                 return False
             claims, left_out = claims_of(verdict)
+            if question is Question.FATE and self.core is not None:
+                core = Core(self.core, max(size for row in check.rows for sizes in row.sizes for size in sizes))
+                is_refined = self._is_refined(core)
+                judge = replace(judge, core=core if is_refined else None)
+                left_out += () if is_refined else (REFINES,)
             is_of_use = question is Question.FATE or verdict.coverage.complete
             self._asked.append(Asked(check, left_out, "" if is_of_use else verdict.reason))
             if not is_of_use:
@@ -141,6 +151,10 @@ class Surveying:
             return self._judge(lambda one: submitted(_judged_elsewhere, judge, one, question, self._time_left()), left)
         with _workers(self.jobs, judge) as pool:
             return self._judge(lambda one: pool.submit(_judged, one, question, self._until), left)
+
+    def _is_refined(self, core: Core) -> bool:
+        """Raises _TimeOver, and KeyboardInterrupt."""
+        return _in_time(lambda: core.why_not(self.protocol) == "", self._time_left())
 
     def _time_left(self) -> float:
         return self._until and max(self._until - time.monotonic(), 0.001)
@@ -183,14 +197,14 @@ class Surveying:
 
 
 class _TimeOver(Exception):
-    """Before anything was planted."""
+    """Before anything was judged."""
 
 
-def _all(protocol: Protocol, seconds: float) -> tuple[Mutation, ...]:
+def _in_time(work: Callable[[], Found], seconds: float) -> Found:
     """Raises _TimeOver, and KeyboardInterrupt."""
     with interrupted_after(seconds) as alarm:
         try:
-            return planted(protocol)
+            return work()
         except KeyboardInterrupt:
             if not alarm.has_rung:
                 raise

@@ -173,6 +173,8 @@ class _Asked:
         if answer == z3.unsat:
             return None
         if answer != z3.sat:
+            if "keyboard" in solver.reason_unknown():  # the solver has taken the signal for itself
+                raise KeyboardInterrupt
             raise Undecided
         model = solver.model()
 
