@@ -20,12 +20,22 @@ import msgspec
 from bench import saved
 from bench.measure import ROOT, Finished, run_process
 from bench.tables import RESULTS, markdown_table, replace_block
+from oneleader.commands.check import property_names
 from oneleader.modelcheck.mutations.judged import NO_TIME
+from oneleader.spec.typecheck import load
 
 COMMAND = "python -m bench.mistakes"
 SPECS = ROOT / "spec" / "protocols"
 REASONS = ROOT / "bench" / "mistakes.toml"
 PAGE = RESULTS / "mistakes.md"
+WITHOUT_PAUSE = {
+    "kubernetes_lease": ("2 clients, 1 api_server, version <= 2", "two_lead"),
+    "lease": (
+        "2 clients, 1 lock_service, 1 storage, last_token <= 2, life <= 1, without restart",
+        "two_believe_to_hold",
+    ),
+}
+"""Quick checks that have millions of states with pauses, and are made without; and what only a pause brings about."""
 NOTICED, NOT_NOTICED, ALIKE, NOT_TRIED = "noticed", "not noticed", "no difference", "not tried"
 
 
@@ -68,9 +78,18 @@ def item_at(text: str, line: int) -> str:
     return first.partition("  #")[0].rstrip()
 
 
+def asked_of(name: str) -> list[str]:
+    """The options that say what the mistakes of a spec are put to."""
+    if name not in WITHOUT_PAUSE:
+        return ["--check", "quick"]
+    row, unreachable = WITHOUT_PAUSE[name]
+    claims = [claim for claim in property_names(load(SPECS / f"{name}.elect")[0]) if claim != unreachable]
+    return ["--within", f"{row}, channel <= 1, without drift, without pause", *(f"--property={one}" for one in claims)]
+
+
 def measure(name: str, seconds: float, each: float) -> Surveyed:
     """One survey by a whole command. Raises ValueError where it did not come to its end."""
-    command = [sys.executable, "-m", "oneleader", "mutate", name, "--check", "quick", "--json", "--jobs", "1"]
+    command = [sys.executable, "-m", "oneleader", "mutate", name, *asked_of(name), "--json", "--jobs", "1"]
     limits = ["--time", str(seconds), "--each", str(each)]
     text = (SPECS / f"{name}.elect").read_text(encoding="utf-8")
     return surveyed(name, text, run_process([*command, *limits], seconds=2 * seconds))

@@ -207,13 +207,19 @@ def _sampling(request: CheckOptions) -> Sampling | None:
     return Sampling(request.seed, request.walks or 0)
 
 
-def only_of(protocol: Protocol, names: tuple[str, ...]) -> frozenset[str] | None:
+def property_names(protocol: Protocol) -> list[str]:
+    """Of all that can be looked for by itself."""
     known = [declared.name for declared in protocol.properties]
     if protocol.leader is not None:
         known += [ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS]
         known += [LEADER_HOLDS_QUORUM] if protocol.leader.elected_by is not None else []
     if any(of.name.partition(":")[0] == "quorum" for of in protocol.definitions):
         known.append(QUORUMS_INTERSECT)
+    return known
+
+
+def only_of(protocol: Protocol, names: tuple[str, ...]) -> frozenset[str] | None:
+    known = property_names(protocol)
     for name in names:
         if name not in known:
             near = suggestion(name, known) or "there is: " + ", ".join(known)

@@ -10,12 +10,12 @@ from typing import TypeAlias
 import msgspec
 
 PROTOCOL = "lease"
-SPEC_SHA256 = "d349f2a8966b9e8386ecf03c8a9bcf3f0648edfb6667e067b0c3d968db1358b6"
+SPEC_SHA256 = "817a3ed5aac359347729e5fd0f7536e50f6709781a68317317716454869cf558"
 """Of the spec's text."""
 SPEC_NAMES = (
     "1:2203529400e711da97aa9209953a9972b5ba320c95b5b8c5e9a6336ab22e0cba",
     "4c21aa9a465f6894cdb394a45dff427e764c185867c4c347b29d5efcbfe46aa4",
-    "d349f2a8966b9e8386ecf03c8a9bcf3f0648edfb6667e067b0c3d968db1358b6",
+    "817a3ed5aac359347729e5fd0f7536e50f6709781a68317317716454869cf558",
 )
 """What its meaning is called. A node whose spec has none of these names is not talked to."""
 KINDS = (
