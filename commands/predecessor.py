@@ -15,10 +15,10 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.memory import free_memory
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.asked import ask
+from oneleader.modelcheck.upgrades.asked import Upgrade, ask
 from oneleader.modelcheck.upgrades.mixed import World
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.succession import begun_from
+from oneleader.spec.succession import Unrelated, begun_from, is_founded_anew
 
 
 @dataclass(frozen=True)
@@ -39,19 +39,29 @@ def followed(request: GenerateOptions | BundleOptions, new: Protocol) -> Followe
     options = Options(Limits(memory_bytes=free_memory()))
     with problems_told():
         world = World(within=request.within, begun=begun_from(request.begin, old, new))
-        found = related(lambda: ask(old, new, world, options, back=False, freely=True))
+        found = related(lambda: _asked(old, new, world, options))
     going, stopped = found.out.mixed.succession, found.stopped
-    if found.out.answer is Answer.HOLDS:
+    if found.out.answer is Answer.HOLDS and not found.is_a_stop:
         return Followed((going, True), found.answer is Answer.HOLDS)
     if stopped is not None and stopped.answer is Answer.HOLDS:
         return Followed((going, False), False)
     what = "can elect two leaders, or nobody" if found.answer is Answer.VIOLATED else "may elect two leaders"
     print(
         f"oneleader: nothing is written: a cluster that changes from {old.name} to {new.name} {what}; "
-        f"see oneleader upgrade {request.upgrades} {request.spec}",
+        f"see oneleader upgrade {request.upgrades} {request.spec}{' --stop' if found.is_a_stop else ''}",
         file=sys.stderr,
     )
     raise Exit(EXIT_STATUS[found.answer])
+
+
+def _asked(old: Protocol, new: Protocol, world: World, options: Options) -> Upgrade:
+    """Of a stop, where their nodes cannot talk to each other. Raises Unrelated."""
+    try:
+        return ask(old, new, world, options, back=False, freely=True)
+    except Unrelated as problem:
+        if not problem.stop_may_do:
+            raise
+    return ask(old, new, world, options, back=False, freely=False, stop=True)
 
 
 def tell_followed(found: Followed | None) -> None:
@@ -63,3 +73,5 @@ def tell_followed(found: Followed | None) -> None:
     if side_by_side:
         how = "node after node, while the cluster runs" + (", and back" if found.back else "; not back")
     print(f"  takes the place of {going.old.name}, with its states, {how}")
+    if is_founded_anew(going):
+        print("  name all its nodes as `founders` in each configuration")

@@ -39,6 +39,8 @@ def run(request: UpgradeOptions) -> None:
     """Ends with status 1 where the cluster cannot change while it runs, with 3 where that is not known."""
     if request.seconds is not None and not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
+    if request.stop and request.prove:
+        fail("--prove: it is of nodes that change while the cluster runs; leave it out, or --stop")
     old, new = read(request.old), read(request.new)
     names = called(str(request.old), str(request.new))
     with problems_told():
@@ -51,10 +53,19 @@ def run(request: UpgradeOptions) -> None:
     options = Options(Limits(memory_bytes=free_memory(), seconds=request.seconds or 0.0))
     with problems_told(), progress_line(request.progress) as told:
         if request.save is not None:
-            write(request.save, related(lambda: mixed(old, new, world, Way.FREELY)).protocol.source.text)
+            saved = Way.STOPPED if request.stop else Way.FREELY
+            write(request.save, related(lambda: mixed(old, new, world, saved)).protocol.source.text)
         found = related(
             lambda: ask(
-                old, new, world, options, back=request.back, freely=request.back, watch=_watching(told), begins=told
+                old,
+                new,
+                world,
+                options,
+                back=request.back,
+                freely=request.back,
+                stop=request.stop,
+                watch=_watching(told),
+                begins=told,
             )
         )
         if request.prove and found.answer is Answer.HOLDS:
@@ -85,7 +96,8 @@ def related(asked: Callable[[], Found]) -> Found:
     try:
         return asked()
     except Unrelated as problem:
-        fail("no cluster can run both: " + "\n  and ".join(problem.reasons))
+        stop = "\n  whether it can change with a stop, so that tokens go on: oneleader upgrade OLD NEW --stop"
+        fail("no cluster can run both: " + "\n  and ".join(problem.reasons) + (stop if problem.stop_may_do else ""))
     except NoEngine as problem:
         fail(str(problem))
 

@@ -74,6 +74,8 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     to lead waits for so long before it grants any."""
     hints: bool = True
     """Whether the death of the process that a timer waits for lets the timer run out early."""
+    wanted_members: tuple[str, ...] = ()
+    """Where members change: who is to be one once the node is told to read this anew."""
 
 
 class Settings(msgspec.Struct, frozen=True):
@@ -112,7 +114,7 @@ class Settings(msgspec.Struct, frozen=True):
         if not self.founders:
             return self.config.cluster
         named = ", ".join(str(Name(self.me.kind, number)) for number in sorted(self.founders))
-        return f"{self.config.cluster}, founded by {named}"
+        return f"{self.config.cluster}{FOUNDED_BY}{named}"
 
     @property
     def peers(self) -> tuple[Name, ...]:
@@ -207,6 +209,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     if config.tls is not None and None in (config.tls.certificate, config.tls.key):
         raise BadConfig("tls: `certificate` or `key` is missing: members show each other their certificates")
     founders = _founders(config, me, kinds)
+    _expect_wanted(config, me, founders)
     there = {kind: sum(name.kind == kind for name in addresses) for kind in kinds}
     for kind, count in there.items():
         if not founders and (absent := {Name(kind, number) for number in range(count)} - set(addresses)):
@@ -235,6 +238,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
 
 
 FOUNDERS = "founders"
+FOUNDED_BY = ", founded by "
 """Under this name an emitted process finds them beside the kinds of process."""
 
 
@@ -253,6 +257,17 @@ def _founders(config: Config, me: Name, kinds: Mapping[str, Process[Any, Any]]) 
     if other := next((name for name in names if name.kind != me.kind), None):
         raise BadConfig(f"founders: {other} is no {me.kind}")
     return frozenset(name.number for name in names)
+
+
+def _expect_wanted(config: Config, me: Name, founders: frozenset[int]) -> None:
+    """Raises BadConfig."""
+    if config.wanted_members and not founders:
+        raise BadConfig("wanted-members: members are fixed here: those of [members] are all")
+    for name in config.wanted_members:
+        if name not in config.members or not name.removeprefix(me.kind).isdecimal():
+            raise BadConfig(f"wanted-members: {name!r} is no {me.kind} of [members]: say its address there")
+    if len(set(config.wanted_members)) == 1:
+        raise BadConfig("wanted-members: one alone would wait for ever for a vote: name two at least")
 
 
 def _lease(timers: Timers) -> float:

@@ -9,8 +9,9 @@ from typing import Any
 
 import msgspec
 
+from oneleader.runtime.config import FOUNDED_BY, FOUNDERS
 from oneleader.runtime.process import Everyone, Name, Predecessor, Process
-from oneleader.runtime.storage import Identity, Inherited
+from oneleader.runtime.storage import ForeignState, Identity, Inherited
 from oneleader.runtime.transport.handshake import Called
 from oneleader.runtime.wire import fields_of, name_in
 
@@ -22,7 +23,8 @@ def inherited(process: Process[Any, Any], identity: Identity, me: Name, everyone
     before = process.predecessor
     if before is None:
         return None
-    old = Identity(before.protocol, before.spec_names, identity.cluster, identity.sizes, identity.process)
+    cluster = identity.cluster.rpartition(FOUNDED_BY)[0] if before.founded_anew else identity.cluster
+    old = Identity(before.protocol, before.spec_names, cluster, identity.sizes, identity.process)
     return Inherited(old, taking_over(process, before, me, everyone))
 
 
@@ -35,6 +37,13 @@ def taking_over(
 
     def taken(stored: Mapping[str, bytes]) -> dict[str, bytes]:
         """What is not the protocol's has a space in its name, and stays. What is as at first is not stored."""
+        if before.founded_anew and everyone[FOUNDERS] != frozenset(range(len(everyone[FOUNDERS]))):
+            # Who was never there has promised nothing, and would vote in the place of somebody who has.
+            were = ", ".join(f'"{Name(me.kind, number)}"' for number in range(len(everyone[FOUNDERS])))
+            raise ForeignState(
+                f"{me} has the state of a {me.kind} of {before.protocol}, whose members were fixed. They are the "
+                f"founders: say founders = [{were}] on all nodes, and change members once the cluster runs."
+            )
         found = {name: value for name, value in stored.items() if " " in name}
         held = {name: msgspec.msgpack.decode(stored[name], type=types[name]) for name in stored.keys() - found.keys()}
         kept = msgspec.structs.replace(before.at_first(me.number, everyone), **held)

@@ -9,7 +9,9 @@ import logging
 import shutil
 import signal
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +37,7 @@ from oneleader.runtime.process import Process
 from oneleader.runtime.storage import ForeignState, StorageFailed
 from oneleader.runtime.transport.sockets import InsecureAddress
 from oneleader.runtime.transport.tls import BadTlsFiles
+from oneleader.runtime.wanted_members import Following
 
 NO_COMMAND = 127
 
@@ -42,8 +45,9 @@ log = logging.getLogger("oneleader")
 
 
 def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None = None) -> int:
-    """Runs a node until it is told to stop (SIGTERM or SIGINT; SIGHUP reads the certificates anew). The exit status: 0,
-    1 for a node that has failed, be it at its start, 2 for a configuration with which none can run.
+    """Runs a node until it is told to stop (SIGTERM or SIGINT; SIGHUP reads certificates and wanted members
+    anew). The exit status: 0, 1 for a node that has failed, be it at its start, 2 for a configuration with which
+    none can run.
 
     `run CONFIG -- COMMAND` runs a command while the node leads, and ends as that does. `certificates CONFIG` runs
     none."""
@@ -62,8 +66,9 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     if not given.verbose:
         logging.getLogger("httpx").setLevel(logging.WARNING)  # or each request to a lock service is told
     logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
+    read = partial(read_settings, given.config, processes, given.node)
     try:
-        settings = read_settings(given.config, processes, given.node)
+        settings = read()
     except BadConfig as problem:
         print(f"{name}: {problem}", file=sys.stderr)
         return BAD_CONFIG
@@ -77,7 +82,7 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     if settings.config.http is not None:
         metrics_answer()
     with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-        return runner.run(_run(settings, processes[settings.me.kind], command))
+        return runner.run(_run(settings, processes[settings.me.kind], command, read))
 
 
 def _members(name: str, processes: Mapping[str, Process[Any, Any]], line: list[str]) -> int:
@@ -140,7 +145,9 @@ def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
     return factory
 
 
-async def _run(settings: Settings, process: Process[Any, Any], command: Command | None) -> int:
+async def _run(
+    settings: Settings, process: Process[Any, Any], command: Command | None, read: Callable[[], Settings]
+) -> int:
     loop = asyncio.get_running_loop()
     stop: asyncio.Future[signal.Signals] = loop.create_future()
 
@@ -152,14 +159,10 @@ async def _run(settings: Settings, process: Process[Any, Any], command: Command 
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, told, number)
     try:
-        async with at_work(settings, process) as node:
-            loop.add_signal_handler(signal.SIGHUP, _reload, node)
+        async with at_work(settings, process) as node, _reloading(node, read) as reload:
+            loop.add_signal_handler(signal.SIGHUP, reload)
             if command is not None:
-                return (
-                    128 + stop.result()
-                    if stop.done()
-                    else await run_while_leading(node, command, lambda: _reload(node))
-                )
+                return 128 + stop.result() if stop.done() else await run_while_leading(node, command, reload)
             failed = asyncio.ensure_future(node.failed())
             await asyncio.wait((stop, failed), return_when=asyncio.FIRST_COMPLETED)
             if failed.done():
@@ -177,7 +180,24 @@ async def _run(settings: Settings, process: Process[Any, Any], command: Command 
     return 0
 
 
-def _reload(node: Node) -> None:
+@asynccontextmanager
+async def _reloading(node: Node, read: Callable[[], Settings]) -> AsyncIterator[Callable[[], None]]:
+    """What SIGHUP does."""
+    following = None if node.electorate is None else Following(node.electorate, node.settings, read)
+
+    def reload() -> None:
+        _reload_certificates(node)
+        if following is not None:
+            following.reload()
+
+    try:
+        yield reload
+    finally:
+        if following is not None:
+            following.close()
+
+
+def _reload_certificates(node: Node) -> None:
     try:
         node.reload()
         log.info("certificates were read anew")

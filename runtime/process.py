@@ -82,6 +82,8 @@ class Predecessor:
     """That of one that was never there before: `(me, everyone)`."""
     taken: Callable[[Any], Mapping[str, Any]]
     """The durable variables of the process that takes its place."""
+    founded_anew: bool = False
+    """Whether its members were fixed, and are the founders of a cluster whose members change."""
 
 
 @dataclass(frozen=True)

@@ -190,6 +190,8 @@ class Storage:
             whose, fields = _read(path, connection)
             if inherited is not None and not _others(inherited.identity, whose):
                 fields = dict(inherited.taken(fields))
+            elif inherited is not None and _others(inherited.identity, whose) == ["size"]:
+                _expect_same(path, inherited.identity, whose)
             else:
                 _expect_same(path, identity, whose)
             _settle(path, connection)

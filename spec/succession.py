@@ -52,17 +52,20 @@ class Succession:
 
 
 class Unrelated(Exception):
-    """No node of the one could take part among nodes of the other; `reasons` say why, each with what to do."""
+    """No node of the one could take part among nodes of the other; `reasons` say why, each with what to do. Where none
+    of them matters once all nodes are stopped between the two, a `stop_may_do`."""
 
-    def __init__(self, reasons: tuple[str, ...]) -> None:
+    def __init__(self, reasons: tuple[str, ...], *, stop_may_do: bool = False) -> None:
         super().__init__("; ".join(reasons))
-        self.reasons = reasons
+        self.reasons, self.stop_may_do = reasons, stop_may_do
 
 
-def succession(old: Protocol, new: Protocol, values: tuple[Begun, ...] = ()) -> Succession:
-    """What goes from one spec to the other. Raises Unrelated."""
-    if reasons := tuple(_obstacles(old, new)):
-        raise Unrelated(reasons)
+def succession(old: Protocol, new: Protocol, values: tuple[Begun, ...] = (), *, talk: bool = True) -> Succession:
+    """What goes from one spec to the other, whose nodes `talk` to each other, or never run at once. Raises
+    Unrelated."""
+    lasting = tuple(_obstacles(old, new))
+    if reasons := (*lasting, *(_misunderstandings(old, new) if talk else ())):
+        raise Unrelated(reasons, stop_may_do=not lasting and len(new.kinds) == 1)
     before, after = written_as(old), written_as(new)
     known, said = ({message.name for message in of.messages} for of in (old, new))
     return Succession(
@@ -93,6 +96,11 @@ def begun_from(said: Iterable[str], old: Protocol, new: Protocol) -> tuple[Begun
         assert isinstance(with_value, syntax.DefinitionItem)
         found.append(Begun(name, value, with_value.body))
     return tuple(found)
+
+
+def is_founded_anew(going: Succession) -> bool:
+    """Whether the members were fixed, and change from now on: they are the founders then."""
+    return bool(told(going.new)) and not told(going.old)
 
 
 def alike(old: Protocol, new: Protocol) -> frozenset[str]:
@@ -152,7 +160,25 @@ def written_as(protocol: Protocol) -> dict[Place, tuple[str, ...]]:
     return found
 
 
+def _misunderstandings(old: Protocol, new: Protocol) -> Iterator[str]:
+    """Why their nodes cannot talk to each other."""
+    if told(new) and not told(old):
+        yield "members change in one of them only: those who were told of founders belong to another cluster"
+    before = {message.name: message for message in old.messages}
+    for message in new.messages:
+        other = before.get(message.name)
+        if other is None:
+            continue
+        mend = "give the new message a name of its own"
+        if (other.sender, other.receiver) != (message.sender, message.receiver):
+            yield f"`{message.name}` goes between other processes; {mend}"
+        elif [type_form(of) for _, of in other.parameters] != [type_form(of) for _, of in message.parameters]:
+            carried = (", ".join(str(of) for _, of in one.parameters) or "nothing" for one in (other, message))
+            yield "`{}` carries {} in the old spec and {} in the new one; {}".format(message.name, *carried, mend)
+
+
 def _obstacles(old: Protocol, new: Protocol) -> Iterator[str]:
+    """Why a node of the new one cannot go on from the state of the old one."""
     kinds = {kind.name: kind.ordered for kind in old.kinds}
     if kinds.keys() != {kind.name for kind in new.kinds}:
         names = (", ".join(f"`{kind.name}`" for kind in one.kinds) for one in (old, new))
@@ -165,21 +191,10 @@ def _obstacles(old: Protocol, new: Protocol) -> Iterator[str]:
             yield f"the processes of `{kind.name}` are `ordered` in one of them only; say it in both or in neither"
     if old.timed != new.timed:
         yield "time passes in one of them only; say `timed` in both or in neither"
-    if bool(told(old)) != bool(told(new)):
-        yield "members change in one of them only: those who were told of founders belong to another cluster"
+    if told(old) and not told(new):
+        yield "members change in one of them only, and the new one would not know who they are by now"
     if old.leader is None or new.leader is None or old.leader.kind != new.leader.kind:
         yield "they do not both say who leads; each needs a `leader` clause, for the same kind of process"
-    before = {message.name: message for message in old.messages}
-    for message in new.messages:
-        other = before.get(message.name)
-        if other is None:
-            continue
-        mend = "give the new message a name of its own"
-        if (other.sender, other.receiver) != (message.sender, message.receiver):
-            yield f"`{message.name}` goes between other processes; {mend}"
-        elif [type_form(of) for _, of in other.parameters] != [type_form(of) for _, of in message.parameters]:
-            carried = (", ".join(str(of) for _, of in one.parameters) or "nothing" for one in (other, message))
-            yield "`{}` carries {} in the old spec and {} in the new one; {}".format(message.name, *carried, mend)
     parts = written_as(old)
     for place, own in written_as(new).items():
         if parts.get(place, own) != own:

@@ -17,7 +17,7 @@ from oneleader.spec.identity import spec_names
 from oneleader.spec.lint import nodes
 from oneleader.spec.protocol import Apply, Expression, ProcessKind
 from oneleader.spec.source import Source
-from oneleader.spec.succession import Succession, written_as
+from oneleader.spec.succession import Succession, is_founded_anew, written_as
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import EnumType, MapType
 
@@ -49,6 +49,7 @@ def predecessor_module(going: Succession, runtime: str, *, side_by_side: bool) -
         messages=[message.name for message in old.messages],
         kinds=[_kept(going, kind) for kind in old.kinds],
         side_by_side=side_by_side,
+        founded_anew=is_founded_anew(going),
     )
     return Module(FILE, text)
 

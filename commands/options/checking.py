@@ -397,6 +397,7 @@ class UpgradeOptions:
     new: Annotated[Path, replace(a_spec("The one that they are to run."), metavar="NEW")]
     back: Annotated[bool, Option("Ask for the way back, too.", ("--back/--no-back",))] = True
     prove: Annotated[bool, Option("Prove it for any number of nodes, too.")] = False
+    stop: Annotated[bool, Option("Ask only whether it can change if all nodes are stopped between the two.")] = False
     begin: Begin = ()
     within: Annotated[
         str | None, Option("Within this: '3 nodes, term <= 2'.", metavar="ROW", shown="NEW's first check")

@@ -56,11 +56,12 @@ class UpgradeFile(Part):
     wrong_alone: Annotated[
         Literal["old", "new"] | None, said("The spec that does by itself what is wrong; null where none does.")
     ]
-    out: Annotated[ClusterPart, said("Each node changes to the new spec once.")]
+    out: Annotated[ClusterPart, said("Each node changes to the new spec once; with `--stop`, the same as `stopped`.")]
     back: Annotated[ClusterPart | None, said("Each node changes from the new one to the old one once.")]
     freely: Annotated[ClusterPart | None, said("Each node changes to and fro.")]
     stopped: Annotated[
-        ClusterPart | None, said("All nodes are stopped between the two; asked only where the way out is wrong.")
+        ClusterPart | None,
+        said("All nodes are stopped between the two; asked with `--stop`, or where the way out is wrong."),
     ]
     proof: Annotated[ProofPart | None, said("null where none was asked for.")]
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.asked import Asked, Upgrade, violated
 from oneleader.modelcheck.upgrades.mixed import SOMEBODY_CAN_LEAD
 from oneleader.spec.identity import identity
-from oneleader.spec.succession import Succession, believed, unconfirmed
+from oneleader.spec.succession import Succession, believed, is_founded_anew, unconfirmed
 
 
 def report(found: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
@@ -21,6 +21,9 @@ def report(found: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
     if wrong is not None and wrong.trace is not None:
         yield wrong.trace
         yield ""
+    if found.is_a_stop:
+        yield from _of_a_stop(found, old, new)
+        return
     yield f"{old} -> {new}: {answer(found, old, new)}"
     if wrong is not None:
         yield from (f"  {line}" for line in _wrong(found, wrong, old, new))
@@ -46,6 +49,22 @@ def report(found: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
             if found.proof.reason
             else "proved: one leader for each token, no token falls"
         )
+
+
+def _of_a_stop(found: Upgrade, old: str, new: str) -> Iterator[str]:
+    answers = {
+        Answer.HOLDS: "can be changed with a stop, within the bounds",
+        Answer.VIOLATED: "cannot be changed, even with a stop",
+        Answer.UNKNOWN: "unknown",
+    }
+    yield f"{old} -> {new}: {answers[found.answer]}"
+    going, model = found.out.mixed.succession, found.out.decisive.model
+    yield from (f"  {line}" for line in _stop(found.out, old, new))
+    if found.wrong is not None and (names := _first_values(found, found.wrong)):
+        yield f"  {_begin_with(names[0])}"
+    yield f"  {_on_disk(going)}"
+    yield f"  network: {described_network(model.network)}; faults: {described_faults(model)}"
+    yield from (f"  {line}" for line in _looked_at("all are stopped between the two", found.out))
 
 
 def answer(found: Upgrade, old: str, new: str) -> str:
@@ -85,7 +104,11 @@ def _wrong(found: Upgrade, wrong: Asked, old: str, new: str) -> Iterator[str]:
     elif wrong is found.out:
         yield "whether a stop between the two is enough is found out for one kind of process only"
     if name != SOMEBODY_CAN_LEAD and (names := _first_values(found, wrong)):
-        yield f"say what {names[0]} begins with, made from what the other spec has on disk: --begin '{names[0]} = ...'"
+        yield _begin_with(names[0])
+
+
+def _begin_with(name: str) -> str:
+    return f"say what {name} begins with, made from what the other spec has on disk: --begin '{name} = ...'"
 
 
 def _stop(stopped: Asked, old: str, new: str) -> Iterator[str]:
@@ -94,6 +117,8 @@ def _stop(stopped: Asked, old: str, new: str) -> Iterator[str]:
             yield "with a stop it can be changed, and tokens go on:"
             yield f"  1. oneleader generate {new} --upgrades {old}, and install that on all hosts"
             yield "  2. stop all nodes, and see that none is left"
+            if is_founded_anew(stopped.mixed.succession):
+                yield "     name all of them as `founders` in each configuration"
             yield "  3. start all nodes; each goes on from the state that it has"
         case Answer.VIOLATED:
             yield f"a stop between the two is not enough: {violated(stopped)} is violated after it, too"
@@ -110,8 +135,7 @@ def _first_values(found: Upgrade, wrong: Asked) -> list[str]:
     return [name for _, name in anew if name not in {one.name for one in going.values}]
 
 
-def _carried(going: Succession, old: str, new: str) -> Iterator[str]:
-    """What becomes of states and messages."""
+def _on_disk(going: Succession) -> str:
     begun = {one.name for one in going.values}
     parts = [f"keeps {', '.join(name for _, name in going.kept) or 'nothing'}"]
     fresh = [name for _, name in going.begun if name not in begun]
@@ -119,7 +143,12 @@ def _carried(going: Succession, old: str, new: str) -> Iterator[str]:
     parts += [f"makes {', '.join(made)} of what it had"] if made else []
     parts += [f"begins {', '.join(fresh)} with its first value"] if fresh else []
     parts += [f"forgets {', '.join(name for _, name in going.forgotten)}"] if going.forgotten else []
-    yield f"on its disk, a node that changes {'; '.join(parts)}"
+    return f"on its disk, a node that changes {'; '.join(parts)}"
+
+
+def _carried(going: Succession, old: str, new: str) -> Iterator[str]:
+    """What becomes of states and messages."""
+    yield _on_disk(going)
     for names, one, other in ((going.of_new, new, old), (going.of_old, old, new)):
         if names:
             yield f"{', '.join(names)}: of {one} alone, and {other} takes no notice"

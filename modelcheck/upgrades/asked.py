@@ -13,6 +13,7 @@ from oneleader.modelcheck.upgrades.changing import Way
 from oneleader.modelcheck.upgrades.mixed import Mixed, World, mixed
 from oneleader.modelcheck.upgrades.proved import Shown
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.succession import Unrelated
 
 
 @dataclass(frozen=True)
@@ -54,6 +55,11 @@ class Upgrade:
     """That nothing goes wrong with tokens, for any number of processes, each of which changes to and fro."""
 
     @property
+    def is_a_stop(self) -> bool:
+        """Whether nothing else was asked than whether a stop between the two will do."""
+        return self.out is self.stopped
+
+    @property
     def asked(self) -> tuple[Asked, ...]:
         """The answers on which it rests whether the cluster can change while it runs."""
         return tuple(one for one in (self.out, self.back, self.freely) if one is not None)
@@ -83,16 +89,23 @@ def ask(
     *,
     back: bool,
     freely: bool,
+    stop: bool = False,
     watch: Watch | None = None,
     begins: Begins = lambda _: None,
 ) -> Upgrade:
-    """Raises Unrelated, and SpecError where something has no bound."""
+    """With a `stop` between the two, nothing else is asked. Raises Unrelated, and SpecError where something has no
+    bound."""
 
     def looked(first: Protocol, then: Protocol, way: Way, what: str) -> Asked:
         begins(what)
         cluster = mixed(first, then, replace(world, by_old=first is new), way)
         return Asked(cluster, run_check(cluster.protocol, cluster.check, options, watch))
 
+    if stop:
+        if len(new.kinds) > 1:
+            raise Unrelated(("whether a stop between the two is enough is found out for one kind of process only",))
+        stopped = looked(old, new, Way.STOPPED, "a stop between the two")
+        return Upgrade(old, new, stopped, stopped=stopped)
     found = Upgrade(old, new, looked(old, new, Way.ONCE, "the way out"))
     if back and found.answer is Answer.HOLDS:
         found = replace(found, back=looked(new, old, Way.ONCE, "the way back"))

@@ -15,6 +15,7 @@ from oneleader.modelcheck.upgrades.side_by_side import QUORUM, Sides, both, side
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.format import format_source, written
+from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.lint import nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.overrides import check_from
@@ -22,7 +23,7 @@ from oneleader.spec.own_quorum import own_quorum
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Source
-from oneleader.spec.succession import Begun, Succession, Unrelated, alike, succession
+from oneleader.spec.succession import Begun, Succession, Unrelated, alike, is_founded_anew, succession
 from oneleader.spec.syntax import Word
 from oneleader.spec.typecheck import check
 
@@ -68,7 +69,9 @@ def mixed(old: Protocol, new: Protocol, world: World, way: Way) -> Mixed:
         rows = check_from(world.within, protocol, "--within").rows
         if any(FaultKind.RESTART in one.without for one in rows):
             raise Unrelated(("it is made of restarts; leave `without restart` out of --within",))
-    row = world.within or _bounds(sides, protocol, by_old=world.by_old)
+        if is_founded_anew(found.succession) and any(one.founders is not None for one in rows):
+            raise Unrelated(("the founders are all nodes that there were; leave `founders` out of --within",))
+    row = world.within or _bounds(sides, protocol, by_old=world.by_old, all_found=is_founded_anew(found.succession))
     whole = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {row}\n"))
     return replace(found, protocol=_protocol(replace(source, text=whole)))
 
@@ -79,7 +82,7 @@ def at_work(old: Protocol, new: Protocol, begun: tuple[Begun, ...] = ()) -> Mixe
 
 
 def _without_check(old: Protocol, new: Protocol, world: World, way: Way) -> tuple[Mixed, Sides]:
-    going = succession(old, new, world.begun)
+    going = succession(old, new, world.begun, talk=way is not Way.STOPPED)
     names = _names(old, new)
     own = frozenset((names.runs, names.installed, names.absent))
     sides = side_by_side(old, new, own, f"{names.old}_", talk=way is not Way.STOPPED)
@@ -142,8 +145,9 @@ def _with_restarts(faults: tuple[Fault, ...], kinds: Iterable[ProcessKind], same
     return (restart, *(fault for fault in faults if fault not in before))
 
 
-def _bounds(sides: Sides, protocol: Protocol, *, by_old: bool) -> str:
-    """The first check of one spec, with the bounds of the other one's for what that one alone has."""
+def _bounds(sides: Sides, protocol: Protocol, *, by_old: bool, all_found: bool) -> str:
+    """The first check of one spec, with the bounds of the other one's for what that one alone has; without its number
+    of founders, where `all_found` the cluster."""
     new, old = (
         next((item for item in items if isinstance(item, syntax.CheckItem)), None) for items in (sides.new, sides.old)
     )
@@ -155,6 +159,8 @@ def _bounds(sides: Sides, protocol: Protocol, *, by_old: bool) -> str:
     for item in (first, second):
         for part in item.rows[0].parts if item is not None else ():
             name = f"{len(parts)}"
+            if all_found and isinstance(part, syntax.SizePart) and str(part.kind) == FOUNDERS:
+                continue
             if isinstance(part, syntax.BoundPart):
                 part = _bound(part, sides.renaming if item is old else Renaming())
                 of_kind = part.kind is None or part.kind.text in {kind.name for kind in protocol.kinds}
@@ -207,7 +213,9 @@ def _written(going: Succession, names: Names, sides: Sides, world: World, way: W
     yield from dict.fromkeys(map(written, called))
     yield from _handlers(names, going, sides, way, same)
     is_alike = new.leader is not None and new.leader.kind in same
-    spares = _asks_for_quorum(sides) and own_quorum(old) is None and own_quorum(new) is None
+    # Of two quorums that are the processes' own and differ, neither says who may be gone.
+    is_known = QUORUM not in sides.renaming.called or (own_quorum(old) is None and own_quorum(new) is None)
+    spares = _asks_for_quorum(sides) and is_known
     yield from _claims(names, sides, way, several, alike=is_alike, spares=spares)
 
 
@@ -216,9 +224,11 @@ def _kept(going: Succession, sides: Sides, kind: str) -> Kept:
     called = sides.renaming.values
     old = first_values(sides.old, kind, {called.get(name, name) for of, name in going.forgotten if of == kind})
     new = first_values(sides.new, kind, {name for of, name in going.begun if of == kind})
+    if is_founded_anew(going):  # they stand there from the beginning, and the old spec leaves them alone
+        new = {name: value for name, value in new.items() if value != FOUNDERS}
     made = {one.name: one.value for one in going.values}
     to_old = {name: said(made[own]) for own in made if (name := called.get(own, own)) in old}
-    to_new = {name: said(renamed(made[name], sides.renaming)) for name in made if name in new}
+    to_new = {name: said(renamed(made[name], sides.renaming)) for name in made if (kind, name) in going.begun}
     return Kept({**old, **to_old}, {**new, **to_new}, old, new)
 
 

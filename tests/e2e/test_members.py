@@ -114,6 +114,24 @@ def test_the_commands_of_the_docs_change_members_and_no_certificate(command: tup
     assert json.loads(found.stdout)["exit_status"] == 0
 
 
+def test_members_follow_a_file_that_is_read_anew(command: tuple[str, ...], tmp_path: Path) -> None:
+    def logged(words: str) -> None:
+        eventually(lambda: words in (tmp_path / "node1.log").read_text(encoding="utf-8") or None, words)
+
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        eventually(cluster.leader, "a leader")
+        eventually(lambda: cluster.status(1), "a node that answers")
+        cluster.start(4)
+        wanted = 'wanted-members = ["node1", "node2", "node4"]\n' + cluster.file(1).read_text(encoding="utf-8")
+        cluster.file(1).write_text(wanted, encoding="utf-8")
+        cluster.running[1].send_signal(signal.SIGHUP)
+        logged("'node4' is no node of [members]")
+        cluster.file(1).write_text(f'{wanted}node4 = "{cluster.addresses[4]}"\n', encoding="utf-8")
+        cluster.running[1].send_signal(signal.SIGHUP)
+        logged("all changes that wanted-members asks for are made")
+        eventually(lambda: members(cluster, 4) == ["node1", "node2", "node4"] or None, "a member that has heard of it")
+
+
 def test_what_cannot_be_done_is_said(command: tuple[str, ...], tmp_path: Path) -> None:
     with nodes(command, tmp_path, size=4, founders=3) as cluster:
         eventually(lambda: cluster.status(1), "a node that answers")
@@ -231,3 +249,26 @@ def test_each_command_that_the_text_of_the_docs_names_does_what_is_said(tmp_path
         done = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, timeout=3600, check=False)
         assert done.returncode == (1 if line.startswith("upgrade prevote") else 0), (line, done.stdout, done.stderr)
     assert len(list((tmp_path / "dist").glob("*.whl"))) == 3
+
+
+def test_a_cluster_of_fixed_members_becomes_one_whose_members_change(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTHONPATH", f"{tmp_path}:{PYTHONPATH}")
+    line = [sys.executable, "-m", "oneleader", "generate", str(SPEC), "--upgrades", "raft", "--out", "founded"]
+    made = subprocess.run(line, cwd=tmp_path, capture_output=True, text=True, timeout=600, check=False)
+    assert "once all of them are stopped" in made.stdout, made.stdout + made.stderr
+    with nodes((sys.executable, "-m", "oneleader.generated.raft"), tmp_path) as fixed:
+        first, token = eventually(fixed.leader, "a leader")
+        fixed.kill(first)
+        _, token = eventually(lambda: fixed.leader(token), "a second leader")
+    cluster = Nodes((sys.executable, "-m", "founded"), tmp_path, size=4, founders=3)
+    try:
+        for number in (1, 2, 3, 4):
+            cluster.start(number)
+        assert eventually(cluster.leader, "a leader of the new spec")[1] > token
+        ask(cluster, 1, "add", "node4", cluster.addresses[4])
+        eventually(lambda: "node4" in members(cluster, 2) or None, "a member that has heard of it")
+    finally:
+        for number in tuple(cluster.running):
+            cluster.kill(number)

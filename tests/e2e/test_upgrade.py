@@ -14,7 +14,7 @@ import pytest
 from oneleader.spec.shipped import shipped
 from tests.e2e.nodes import Nodes, eventually, nodes, package_in_place_of
 from tests.e2e.test_diff import valid
-from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, VOTES
+from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, FOUNDED, VOTES
 from tests.paths import PYTHONPATH
 
 
@@ -112,3 +112,21 @@ def test_a_package_takes_the_place_of_what_it_was_checked_with(
     found = oneleader(specs, "generate", f"{new}.elect", "--out", "package", "--upgrades", "old.elect", *more)
     assert (found.returncode, told in found.stdout + found.stderr) == (status, True), found.stdout + found.stderr
     assert (specs / "package").exists() is (status == 0)
+
+
+def test_specs_that_cannot_talk_to_each_other_are_changed_with_a_stop(specs: Path) -> None:
+    (specs / "founded.elect").write_text(FOUNDED, encoding="utf-8")
+    refused = oneleader(specs, "upgrade", "old.elect", "founded.elect")
+    assert (refused.returncode, "--stop" in refused.stderr) == (2, True), refused.stderr
+    found = oneleader(specs, "upgrade", "old.elect", "founded.elect", "--stop")
+    assert (found.returncode, "name all of them as `founders`" in found.stdout) == (0, True), found.stderr
+    back = oneleader(specs, "upgrade", "founded.elect", "old.elect", "--stop")
+    assert (back.returncode, "would not know who they are" in back.stderr) == (2, True), back.stderr
+
+
+def test_a_stop_does_not_help_who_forgets_its_term(specs: Path) -> None:
+    (specs / "epochs.elect").write_text(FOUNDED.replace("term", "epoch"), encoding="utf-8")
+    found = oneleader(specs, "upgrade", "old.elect", "epochs.elect", "--stop", "--json")
+    assert valid("upgrade", found.stdout)["stopped"]["answer"] == "violated"
+    assert oneleader(specs, "generate", "epochs.elect", "--out", "package", "--upgrades", "old.elect").returncode == 1
+    assert oneleader(specs, "upgrade", "old.elect", "epochs.elect", "--stop", "--begin", "epoch = term").returncode == 0

@@ -22,7 +22,7 @@ from oneleader.spec.shipped import shipped
 from oneleader.spec.source import Source
 from oneleader.spec.succession import begun_from, succession
 from oneleader.spec.typecheck import check, load
-from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
+from tests.modelcheck.upgrades.specs import CHOICES, FOUNDED, VOTES, protocol
 from tests.successor import SPEC, successor
 
 ME, EVERYONE, SIZES = Name("node", 0), {"node": frozenset(range(3))}, {"node": 3}
@@ -119,3 +119,22 @@ def test_it_talks_to_the_older_ones_only_where_that_was_checked(process: Process
     assert understood(msgspec.msgpack.encode([1, 0, ["vote", 2]]))
     assert not understood(msgspec.msgpack.encode([1, 0, ["another", 2]]))
     assert beside_of(replace(process, predecessor=replace(before, side_by_side=False)))[0] is None
+
+
+@pytest.mark.parametrize(
+    ("founders", "refusal"),
+    [({0, 1, 2}, ""), ({0, 1}, "expected size `2 node`, found `3 node`"), ({0, 1, 3}, '"node1", "node2", "node3"')],
+)
+def test_the_fixed_members_are_the_founders(tmp_path: Path, founders: set[int], refusal: str) -> None:
+    old, new = protocol(VOTES), protocol(FOUNDED)
+    left_by_the_old_one(tmp_path / "state", term=7)
+    files = {one.name: one.text for one in package_of(new, follows=(succession(old, new, talk=False), False))}
+    with loaded(new, files) as modules:
+        process = modules["node"].PROCESS
+        own = Identity(process.protocol, process.spec, "blue, founded by some", {"node": len(founders)}, ME)
+        before = inherited(process, own, ME, {**EVERYONE, "founders": frozenset(founders)})
+        if refusal:
+            with pytest.raises(ForeignState, match=refusal):
+                Storage.open(tmp_path / "state", own, inherited=before)
+        with Storage.open(tmp_path / "state", OLD if refusal else own, inherited=None if refusal else before) as state:
+            assert state.load()["term"] == b"\x07"

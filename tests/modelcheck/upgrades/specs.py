@@ -53,6 +53,11 @@ check quick: 3 nodes, term <= 2
 CHOICES = VOTES.replace("protocol votes", "protocol choices").replace("voted_for", "choice")
 """Keeps its votes under another name."""
 
+FOUNDED = VOTES.replace("protocol votes", "protocol founded").replace(
+    "    leads: bool", "    durable members: set of node = founders\n    leads: bool"
+)
+"""Is told of founders."""
+
 PLEAS = VOTES.replace("protocol votes", "protocol pleas").replace("request_vote", "plea")
 """Asks for votes with a message that nobody knows yet."""
 

@@ -12,7 +12,7 @@ from oneleader.modelcheck.upgrades.mixed import World, mixed
 from oneleader.spec.shipped import shipped
 from oneleader.spec.succession import Unrelated
 from oneleader.spec.typecheck import load
-from tests.modelcheck.upgrades.specs import ASKS_FIRST, VOTES, protocol
+from tests.modelcheck.upgrades.specs import ASKS_FIRST, FOUNDED, VOTES, protocol
 from tests.successor import SPEC, successor
 
 
@@ -118,11 +118,17 @@ def test_specs_whose_members_change_stand_side_by_side(tmp_path: Path) -> None:
     """Each has a quorum of its own; and the new one is called as something of the language is."""
     old, new = (protocol(path.read_text(encoding="utf-8")) for path in (SPEC, successor(tmp_path)))
     cluster = mixed(old, new, World(within="4 nodes, 3 founders, term <= 1, version <= 1"), Way.ONCE)
-    assert "recovers somebody_can_lead: " in cluster.protocol.source.text
+    assert "recovers somebody_can_lead with a quorum: " in cluster.protocol.source.text
     assert described_sizes(models_of(cluster.protocol, cluster.check, Options())[0]) == "4 nodes, 3 founders"
 
 
-def test_members_change_in_both_or_in_neither() -> None:
-    founded = VOTES.replace("    leads: bool", "    durable members: set of node = founders\n    leads: bool")
+def test_side_by_side_members_change_in_both_or_in_neither() -> None:
     with pytest.raises(Unrelated, match="members change in one of them only"):
-        mixed(protocol(VOTES), protocol(founded), World(), Way.ONCE)
+        mixed(protocol(VOTES), protocol(FOUNDED), World(), Way.ONCE)
+
+
+def test_all_who_ran_the_old_spec_are_founders() -> None:
+    old, new = protocol(VOTES), protocol(FOUNDED.replace("3 nodes,", "3 nodes, 2 founders,"))
+    assert mixed(old, new, World(), Way.STOPPED).check.rows[0].founders is None
+    with pytest.raises(Unrelated, match="leave `founders` out"):
+        mixed(old, new, World(within="3 nodes, 2 founders, term <= 1"), Way.STOPPED)
