@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import combinations
 
-from oneleader.spec.protocol import ProcessKind, Protocol, Variable
+from oneleader.spec.protocol import ProcessKind, Protocol, Row, Variable
 from oneleader.spec.types import ProcessType, SetType
 
 FOUNDERS = "founders"
@@ -23,12 +24,27 @@ def kind_of(variable: Variable) -> str:
     return variable.type.of.kind
 
 
+def foundings(protocol: Protocol, row: Row, sizes: tuple[int, ...]) -> list[Row]:
+    """The row for each choice of its founders that makes a difference: any does where processes are ordered."""
+    size_of = {kind.name: size for kind, size in zip(protocol.kinds, sizes, strict=True)}
+    kinds = {kind_of(variable) for variable in told(protocol)}
+    if not isinstance(row.founders, int) or not any(protocol.kind(kind).ordered for kind in kinds):
+        return [row]
+    chosen = combinations(range(min(size_of[kind] for kind in kinds)), row.founders)
+    return [replace(row, founders=frozenset(some)) for some in chosen]
+
+
+def founders_among(protocol: Protocol, kind: str) -> frozenset[int] | None:
+    """Those of a kind, in a protocol that is `founded`; None where nobody is told of any."""
+    return next((variable.initial for variable in told(protocol) if kind_of(variable) == kind), None)
+
+
 def founded(protocol: Protocol, sizes: tuple[int, ...], some: int | frozenset[int] | None = None) -> Protocol:
     """The protocol in which the first so many processes are the founders, or those with these numbers; all of them,
     where nothing is said.
 
-    Which ones they are makes no difference: no process begins anew, for disks are not lost where there are founders. So
-    a state and the same state under other names have the same future."""
+    No process begins anew, for disks are not lost where there are founders. So a state and the same state under other
+    names have the same future."""
     if not told(protocol):
         return protocol
     sizes_of = {kind.name: size for kind, size in zip(protocol.kinds, sizes, strict=True)}

@@ -6,7 +6,7 @@ the same. Two specs do if no process, and nobody who stores, sends or asks somet
 - each kind of process with its variables, their types, their first values and which are durable; its timers;
 - messages with the types of what they carry, from whom and to whom;
 - handlers: at which event, under which guard, what they do; of several for one event, in their order;
-- when a process leads, with which token, what confirms it and until when.
+- when a process leads, with which token, what confirms it, by which quorum, and until when.
 
 What changes no step is no part of it: layout, comments, descriptions; the names of parameters, `let`, quantified
 variables, definitions, procedures and types; the order of declarations; properties, invariants and checks, `elected
@@ -29,6 +29,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, TypeAlias, TypeVar, assert_never
 
 from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import (
     Apply,
     Arithmetic,
@@ -88,6 +89,7 @@ from oneleader.spec.protocol import (
     Variable,
     Wait,
 )
+from oneleader.spec.source import NOWHERE
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -216,11 +218,12 @@ class _Meaning:
 
     def _leader(self, leader: Leader) -> Form:
         body, confirmed = _Body(self), leader.confirmed_by
+        defined = [one.name for one in self._protocol.definitions if one.name == QUORUM and one.span != NOWHERE]
         return [
             leader.kind,
             body.expression(leader.condition),
             body.expression(leader.token),
-            None if confirmed is None else [confirmed.message, confirmed.timer],
+            None if confirmed is None else [confirmed.message, confirmed.timer, *map(self.definition, defined)],
             leader.until,
         ]
 

@@ -881,8 +881,8 @@ class Row:
     span: Span = _span()
     without: frozenset[FaultKind] = frozenset()
     kept: frozenset[str] = frozenset()
-    founders: int | None = None
-    """How many processes found the cluster, where a variable begins with them; None for all."""
+    founders: int | frozenset[int] | None = None
+    """How many processes found the cluster, or which, where a variable begins with them; None for all."""
 
     def network_of(self, network: Network) -> Network:
         """What is left of a network in this row."""

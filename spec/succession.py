@@ -94,8 +94,21 @@ def begun_from(said: Iterable[str], old: Protocol, new: Protocol) -> tuple[Begun
             raise SpecError(source, (Diagnostic("E0201", message, span, f"of these, {known}"),))
         with_value = parse(Source("--begin", f"define begins(): {value}\n")).items[0]
         assert isinstance(with_value, syntax.DefinitionItem)
+        before = new if any(name == own for _, own in written_as(old)) else old
+        words = (part.word.text for part in nodes(with_value.body) if isinstance(part, syntax.NameOf))
+        if (lost := next((word for word in words if word in _not_on_disk(before)), None)) is not None:
+            span, message = Span(1, 1, 1, len(text) + 1), f"`{lost}` is gone when a node of {before.name} has stopped"
+            raise SpecError(source, (Diagnostic("E0201", message, span, "expected durable variables alone"),))
         found.append(Begun(name, value, with_value.body))
     return tuple(found)
+
+
+def _not_on_disk(protocol: Protocol) -> set[str]:
+    """Variables, as the spec declares them, and timers."""
+    variables = (one for kind in protocol.kinds for one in kind.variables if not one.durable and one.given is None)
+    names = {one.part.of if one.part is not None else one.name for one in variables}
+    names |= {timer.name for kind in protocol.kinds for timer in kind.timers}
+    return names - {name for _, name in written_as(protocol)}
 
 
 def is_founded_anew(going: Succession) -> bool:
@@ -200,6 +213,12 @@ def _obstacles(old: Protocol, new: Protocol) -> Iterator[str]:
         if parts.get(place, own) != own:
             yield f"the durable `{place[1]}` has other parts in the new spec; give the new variable a name of its own"
             return
+    if told(new):  # a newcomer has never run the old spec
+        first = {(kind.name, one.name): one.initial for kind in old.kinds for one in kind.variables if one.durable}
+        for kind in new.kinds:
+            for one in kind.variables:
+                if one.durable and first.get((kind.name, one.name), one.initial) != one.initial:
+                    yield f"newcomers would begin with another `{one.name}` in each; give it one first value in both"
     durable = _durable(old)
     for (kind_name, name), of in _durable(new).items():
         was = durable.get((kind_name, name))

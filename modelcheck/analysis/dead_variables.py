@@ -25,7 +25,7 @@ from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.definitions import children
 from oneleader.spec.environment import Forgets, forgotten
 from oneleader.spec.lint import bodies, nodes
-from oneleader.spec.own_quorum import QUORUM
+from oneleader.spec.own_quorum import own_quorum
 from oneleader.spec.protocol import (
     Apply,
     Assert,
@@ -108,7 +108,8 @@ def dead_variables(model: Model, until: float = math.inf) -> tuple[DeadVariable,
     for kind in model.protocol.kinds:
         controls = _controls(model.protocol, kind)
         for variable, control in product(kind.variables, controls):
-            watched = variable is control or variable.given is not None or (kind.name, variable.name) in observed
+            names_some = variable.given is not None or variable.founders  # its first value is another under other names
+            watched = variable is control or names_some or (kind.name, variable.name) in observed
             if not watched:
                 values = _dead_values(model, kind, variable, control, effort)
                 if values:
@@ -202,8 +203,8 @@ def _observed(protocol: Protocol) -> set[tuple[str, str]]:
     whole: list[object] = [*protocol.properties]
     if protocol.leader is not None:
         whole.append(protocol.leader)
-    if any(claim.quorum_is_own for claim in protocol.properties):  # it is asked who may be gone
-        whole.append(protocol.definition(QUORUM).body)
+    if (own := own_quorum(protocol)) is not None:  # it is asked whether a leader has one, and who may be gone
+        whole.append(own.body)
     found: set[tuple[str, str]] = set()
     while whole:
         for part in nodes(whole.pop()):

@@ -10,6 +10,7 @@ from oneleader.modelcheck.differences.two import Two, Variable
 from oneleader.modelcheck.search.beginnings import Beginning, beginnings
 from oneleader.modelcheck.search.checks import Options, model_of
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.founders import foundings
 from oneleader.spec.protocol import Given, OnInput, Protocol, Row
 from oneleader.spec.types import Type
 
@@ -22,8 +23,10 @@ def all_aligned(
     mine: Protocol, other: Protocol, row: Row, sizes: tuple[int, ...], options: Options, seen: tuple[Variable, ...] = ()
 ) -> Iterator[Two]:
     """As `aligned`, for each way to begin: in both, each process is given the same."""
-    for given in beginnings(mine, sizes, _model(mine, row, sizes, options).caps):
-        yield aligned(mine, other, row, sizes, options, seen, given)
+    for begun in foundings(mine, row, sizes):
+        model = _model(mine, begun, sizes, options)
+        for given in beginnings(model.protocol, sizes, model.caps):
+            yield aligned(mine, other, begun, sizes, options, seen, given)
 
 
 def aligned(

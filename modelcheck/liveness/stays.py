@@ -36,8 +36,15 @@ from oneleader.modelcheck.native.state_layout import Unsupported
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import initial, steps
-from oneleader.modelcheck.semantics.renaming import permuted, permuted_beginning, permuted_successor, renamings
+from oneleader.modelcheck.semantics.renaming import (
+    all_found,
+    permuted,
+    permuted_beginning,
+    permuted_successor,
+    renamings,
+)
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.founders import told
 from oneleader.spec.protocol import Property
 from oneleader.spec.time_assumptions import described_time
 
@@ -121,7 +128,9 @@ class _Seeds:
         explorer, whole = self.of.explorer, self.of.model
         start = explorer.emitted.start.state
         assert start is not None
-        with graph(self.of, self.limits, rebasing=False) as calm:
+        # Founders may be forgotten: then a state under other names is one that other founders come to.
+        symmetric = all(all_found(whole, kind) for kind in whole.kinds)
+        with graph(self.of, self.limits, symmetric=symmetric, rebasing=False) as calm:
             calm.add(explorer.encode(start))
             calm.explore(Phase.CALM, prompt=True)
             bounds = calm.bounds
@@ -147,8 +156,9 @@ class _Seeds:
         whole, seen = self.of.model, set()
         subject, *others = whole.spared
         for to in renamings(whole):
-            if permuted_beginning(whole, to).given != whole.given:
-                continue  # who is given something else is asked about by itself
+            begun = permuted_beginning(whole, to)
+            if (begun.given, told(begun.protocol)) != (whole.given, told(whole.protocol)):
+                continue  # who begins otherwise is asked about by itself
             old = {Name(kind, new): number for kind, names in to.items() for number, new in enumerate(names)}
             choice = old[subject], frozenset((name.kind, old[name]) for name in others)
             if choice not in seen and reference.is_true(whole, self.claim, subject, permuted(whole, state, to)):

@@ -63,7 +63,7 @@ def _covered(found: Refinement) -> Iterator[str]:
     if unknown := [one.name for one in pair.full.messages if not pair.knows(one.name)]:
         yield f"{core} does not see {', '.join(unknown)}"
     follow, left = carried(pair)
-    yield f"where they are proved of {core} for such a size, these hold of {full}, as {core} sees it:"
+    yield f"where they are proved of {core} for such a size, these properties of it hold of {full}, as {core} sees it:"
     yield f"  {', '.join(follow)}"
     for why in dict.fromkeys(left.values()):
         yield f"nothing follows for {', '.join(name for name in left if left[name] == why)}: {why}"

@@ -14,6 +14,7 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.spec.identity import type_form
 from oneleader.spec.lint import nodes
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import (
     Apply,
     Expression,
@@ -25,6 +26,7 @@ from oneleader.spec.protocol import (
     Self,
     Underway,
 )
+from oneleader.spec.show import show
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -155,7 +157,10 @@ def carried(pair: Pair) -> tuple[tuple[str, ...], dict[str, str]]:
         follow += [ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS]
     said = [(one.name, one.expression, one.kind, one.without) for one in core.properties]
     if core.leader is not None and core.leader.elected_by is not None:
-        said.append((LEADER_HOLDS_QUORUM, core.leader.elected_by, PropertyKind.SAFETY, frozenset()))
+        if _elected(pair.full) in (None, _elected(core)):
+            said.append((LEADER_HOLDS_QUORUM, core.leader.elected_by, PropertyKind.SAFETY, frozenset()))
+        else:
+            left[LEADER_HOLDS_QUORUM] = "the two say `elected by`, or what a quorum is, in other words"
     for name, expression, kind, without in said:
         match kind:
             case PropertyKind.REACHABLE | PropertyKind.RECOVERS | PropertyKind.LEADS_TO | PropertyKind.STAYS:
@@ -170,6 +175,16 @@ def carried(pair: Pair) -> tuple[tuple[str, ...], dict[str, str]]:
             case _:
                 assert_never(kind)
     return tuple(follow), left
+
+
+def _elected(protocol: Protocol) -> tuple[str, ...] | None:
+    """What `leader_holds_quorum` says in a spec, if anything."""
+    if protocol.leader is None or protocol.leader.elected_by is None:
+        return None
+    asked = [protocol.leader.elected_by, *(one.body for one in protocol.definitions if one.name == QUORUM)]
+    for whole in asked:
+        asked += [protocol.definition(part.definition).body for part in nodes(whole) if isinstance(part, Apply)]
+    return tuple(map(show, asked))
 
 
 def _speaks_of_messages(protocol: Protocol, expression: Expression) -> bool:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import partial
 from itertools import combinations_with_replacement, product
 
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.founders import founders_among
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Given, ProcessKind, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType, NatType, Value
@@ -25,7 +27,8 @@ def beginnings(protocol: Protocol, sizes: tuple[int, ...], caps: Caps) -> list[B
         given = [variable for variable in kind.variables if variable.given is not None]
         if not given:
             continue
-        here = list(_limited(_of_kind(kind, given, size, caps), given[0], protocol))
+        founders = len(founders_among(protocol, kind.name) or ())
+        here = list(_limited(_of_kind(kind, given, size, caps, founders), given[0], protocol))
         if not here:
             shared = next(one for one in given if one.given is Given.DISTINCT)
             few = f"`{_range_of(kind, shared, caps)}` has fewer values than there are {kind.name}s here: {size}"
@@ -75,9 +78,13 @@ def bounds_of_given(protocol: Protocol, caps: Caps) -> frozenset[str]:
     )
 
 
-def _of_kind(kind: ProcessKind, given: list[Variable], size: int, caps: Caps) -> Iterator[Beginning]:
+def _of_kind(kind: ProcessKind, given: list[Variable], size: int, caps: Caps, founders: int) -> Iterator[Beginning]:
+    """The first so many are `founders`: they do not change places with the others."""
     each = list(product(*(_values(one, caps.variables.get((kind.name, one.name), 0)) for one in given)))
-    arranged = product(each, repeat=size) if kind.ordered else combinations_with_replacement(each, size)
+    arranged: Iterable[tuple[tuple[Value, ...], ...]] = product(each, repeat=size)
+    if not kind.ordered:
+        alike = partial(combinations_with_replacement, each)
+        arranged = ((*first, *others) for first in alike(founders) for others in alike(size - founders))
     for values in arranged:
         columns = tuple(zip(*values, strict=True))
         if all(

@@ -41,7 +41,7 @@ from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.extent import problems_of_size
 from oneleader.spec.fairness import Fairness
-from oneleader.spec.founders import founded, kind_of
+from oneleader.spec.founders import founded, foundings, kind_of
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.protocol import (
     CHECKED_BY_EXPLORATION,
@@ -129,7 +129,7 @@ def models_of(protocol: Protocol, check: Check, options: Options) -> list[Model]
         # What the command line says replaces the row's restriction, too.
         faults = tuple(f for f in protocol.faults if f.kind not in row.without)
         faults = faults if options.faults is None else options.faults
-        for sizes in row.sizes:
+        for sizes, begun in ((some, one) for some in row.sizes for one in foundings(protocol, row, some)):
             for without, claims in stated_without(protocol, faults).items():
                 left = tuple(fault for fault in faults if fault.kind not in without)
                 stated = frozenset(claim.name for claim in claims)
@@ -137,8 +137,8 @@ def models_of(protocol: Protocol, check: Check, options: Options) -> list[Model]
                 if looked_for is not None and not names & looked_for:
                     continue
                 only = looked_for if not without else names if looked_for is None else names & looked_for
-                model = model_of(protocol, row, sizes, replace(options, faults=left, only=only), stated)
-                found += [replace(model, given=given) for given in beginnings(protocol, sizes, model.caps)]
+                model = model_of(protocol, begun, sizes, replace(options, faults=left, only=only), stated)
+                found += [replace(model, given=given) for given in beginnings(model.protocol, sizes, model.caps)]
     for model in found:
         if problems := tuple(late_model.refused(protocol, model.network, _looked_for(model))):
             raise SpecError(protocol.source, problems)
@@ -488,7 +488,9 @@ def described_sizes(model: Model) -> str:
     ]
     founding = next((one for kind in model.protocol.kinds for one in kind.variables if one.founders), None)
     if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding)):
-        parts.append(f"{count} founder{'' if count == 1 else 's'}")
+        kind = kind_of(founding)
+        which = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
+        parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({which})" * model.kinds[kind].ordered))
     return ", ".join(parts)
 
 

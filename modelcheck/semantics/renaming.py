@@ -26,8 +26,8 @@ from oneleader.modelcheck.semantics.model import (
     order_of,
     packet_order,
 )
-from oneleader.spec.founders import kind_of, told
-from oneleader.spec.protocol import OnInput
+from oneleader.spec.founders import founders_among, told
+from oneleader.spec.protocol import OnInput, Protocol, Variable
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -48,9 +48,14 @@ Renaming = dict[str, tuple[int, ...]]
 
 def begin_alike(model: Model, kind: str) -> bool:
     """Whether one process of a kind stands for all: nothing tells them apart at the beginning."""
-    of, everyone = model.protocol.kind(kind), frozenset(range(model.size(kind)))
-    all_found = all(one.initial == everyone for one in told(model.protocol) if kind_of(one) == kind)
-    return not of.ordered and all_found and all(variable.given is None for variable in of.variables)
+    of = model.protocol.kind(kind)
+    return not of.ordered and all_found(model, kind) and all(variable.given is None for variable in of.variables)
+
+
+def all_found(model: Model, kind: str) -> bool:
+    """Whether no process of a kind is told apart by being no founder."""
+    founders = founders_among(model.protocol, kind)
+    return founders is None or len(founders) == model.size(kind)
 
 
 def renamings(model: Model) -> list[Renaming]:
@@ -94,8 +99,20 @@ def permuted_successor(model: Model, successor: Successor, to: Renaming) -> Succ
 
 
 def permuted_beginning(model: Model, to: Renaming) -> Model:
-    """The model in which each process is given what it was given under its old name."""
-    return replace(model, given=tuple((of, _moved(values, to[of[0]])) for of, values in model.given))
+    """The model in which each process is given what it was given under its old name, and is a founder if it was."""
+    given = tuple((of, _moved(values, to[of[0]])) for of, values in model.given)
+    return replace(model, protocol=_with_founders(model.protocol, to), given=given)
+
+
+def _with_founders(protocol: Protocol, to: Renaming) -> Protocol:
+    if not told(protocol):
+        return protocol
+
+    def renamed(one: Variable) -> Variable:
+        return replace(one, initial=_value(one.type, one.initial, to)) if one.founders else one
+
+    kinds = tuple(replace(kind, variables=tuple(map(renamed, kind.variables))) for kind in protocol.kinds)
+    return replace(protocol, kinds=kinds, written=protocol.written and _with_founders(protocol.written, to))
 
 
 def orbit(model: Model, state: State) -> frozenset[State]:

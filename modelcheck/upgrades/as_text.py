@@ -171,7 +171,9 @@ def _looked_at(way: str, asked: Asked) -> Iterator[str]:
         if one.outcome is not None:
             orbits = " up to symmetry" if one.symmetric else ""
             claims = "one leader for each token, no token falls"
-            claims += ", somebody can lead again" if one.liveness else ""
+            for future in one.liveness:
+                who = "without those whom a quorum can spare" if future.claim.quorum_of else "where all are there"
+                claims += f", somebody can lead again {who}"
             yield f"  asked: {claims}; {one.outcome.states:,} states{orbits}; {one.outcome.seconds:.1f} s"
             for bound in sorted(one.outcome.reached):
                 yield f"  the bound {bound} was reached: nothing is said of runs that pass it"

@@ -82,7 +82,7 @@ def change(names: Names, sides: Sides, way: Way, kind: str, at: str, kept: Kept)
     to_old = [*_assigned(kept.old), *_assigned(kept.new_at_first)]
     match way:
         case Way.NEVER:
-            yield _block(f"on start{at}:", starts[0])
+            yield _block(f"on start{at}:", starts[1])  # its handlers are those of the new one, too
         case Way.ONCE:
             yield (
                 f"action install{named}{at} if {names.installed} == {names.old}:\n    {names.installed} := {names.new}"

@@ -63,6 +63,8 @@ class Mixed:
 
 def mixed(old: Protocol, new: Protocol, world: World, way: Way) -> Mixed:
     """The cluster; at first all run the old spec. Raises Unrelated, and SpecError for `world`."""
+    if any(fault.kind is FaultKind.DISK_LOSS for fault in world.faults or ()):
+        raise Unrelated(("lost disks are not covered while specs change; leave `disk loss` out of --faults",))
     found, sides = _without_check(old, new, world, way)
     protocol, source = found.protocol, found.protocol.source
     if world.within is not None:
@@ -126,8 +128,9 @@ def _network(old: Network, new: Network) -> str:
 
 
 def _faults(old: Protocol, new: Protocol) -> Iterator[Fault]:
-    """The faults that both specs allow for, as seldom as the one that allows for fewer."""
-    for fault in new.faults:
+    """The faults that both specs allow for, as seldom as the one that allows for fewer. No disk is lost: a process
+    would forget with it what it runs."""
+    for fault in (one for one in new.faults if one.kind is not FaultKind.DISK_LOSS):
         for other in old.faults:
             if other.kind is fault.kind and (None in (other.of, fault.of) or other.of == fault.of):
                 limits = [one.up_to for one in (fault, other) if one.up_to is not None]
@@ -308,9 +311,11 @@ def _claims(names: Names, sides: Sides, way: Way, several: bool, *, alike: bool,
     elected = f",\n    elected by {backers[1]}" if backers[1] and is_one else ""
     yield f"define {names.leads}(){at}: {condition}"
     yield f"leader{at} if {names.leads}() with token {token}{elected}"
+    first = next(one.name for one in sides.new if isinstance(one, syntax.ProcessItem))
+    kind = new.kind or old.kind or first
+    if way is Way.STOPPED:  # once all have started again
+        yield f"recovers {SOMEBODY_CAN_LEAD}: exists n in {kind}: n.{names.runs} != {names.new} or n.{names.leads}()"
     if way in (Way.ONCE, Way.NEVER):
-        first = next(one.name for one in sides.new if isinstance(one, syntax.ProcessItem))
-        kind = new.kind or old.kind or first
         quorum = " with a quorum" + (f" of {kind}" if several else "") if spares else ""
         yield f"recovers {SOMEBODY_CAN_LEAD}{quorum}: exists n in {kind}: n.{names.leads}()"
 

@@ -186,3 +186,17 @@ def test_who_was_told_of_other_founders_belongs_to_another_cluster(tmp_path: Pat
 def test_fixed_members_have_no_founders(tmp_path: Path) -> None:
     with pytest.raises(BadConfig, match="members of raft are fixed"):
         read(tmp_path, f'founders = ["node1"]\n{GOOD}')
+
+
+@pytest.mark.parametrize(
+    ("said", "says"),
+    [
+        ('wanted-members = ["node1", "node2"]\n', "members are fixed here"),
+        ('founders = ["node1"]\nwanted-members = ["node1", "node9"]\n', "'node9' is no node of"),
+        ('founders = ["node1"]\nwanted-members = ["node1", "node1"]\n', "name two at least"),
+    ],
+)
+def test_wanted_members_have_addresses_and_can_elect(tmp_path: Path, said: str, says: str) -> None:
+    (tmp_path / "node.toml").write_text(said + GOOD, encoding="utf-8")
+    with pytest.raises(BadConfig, match=says):
+        read_settings(tmp_path / "node.toml", {"node": CHANGING if "founders" in said else PROCESS})

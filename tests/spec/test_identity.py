@@ -128,3 +128,21 @@ def test_a_spec_is_known_by_the_texts_that_were_released() -> None:
     assert (first, own) == (identity_of(RAFT), again.source.sha256)
     assert tuple(released) == RELEASED[first]  # before its own: older nodes take the first that they are told
     assert len(spec_names(check(Source("raft.elect", changed(RAFT, "durable voted_for", "voted_for")))[0])) == 2
+
+
+def test_the_quorum_that_confirms_a_leader_is_part_of_the_meaning() -> None:
+    text = """protocol confirmed
+process node:
+    leads: bool = false
+    timer election: 300 ms
+message pong()
+define quorum(s: set of node): 2 * size(s) > size(node)
+on timeout election:
+    leads := true
+    broadcast pong()
+on pong() from other:
+    reset election
+leader if leads with token 1, confirmed by pong from a quorum within election
+"""
+    one, other = (check(Source("confirmed.elect", each))[0] for each in (text, text.replace("2 * size", "3 * size")))
+    assert identity(one) != identity(other)

@@ -207,3 +207,10 @@ def test_the_election_to_deploy_refines_its_core() -> None:
 )
 def test_it_does_not_with_a_mistake(before: str, after: str) -> None:
     assert at_size(paired(protocol(changed(DEPLOYED, before, after)), protocol(MEMBERS)), 3, 600).stray is not None
+
+
+def test_nothing_follows_for_a_leader_that_is_elected_by_others() -> None:
+    core = CORE.replace("with token count", "with token count, elected by node")
+    for by, follows in (("node", True), ("{self}", False)):
+        full = core.replace("protocol core", "protocol full").replace("by node", f"by {by}")
+        assert ("leader_holds_quorum" in carried(paired(protocol(full), protocol(core)))[0]) is follows

@@ -92,3 +92,49 @@ def test_who_runs_which_of_two_that_do_the_same_is_all_that_differs() -> None:
     """Each of three nodes runs either: up to symmetry, there are four to eight times as many states."""
     old, new = protocol(VOTES), protocol(VOTES.replace("on start:\n", "on start:\n    assert size(node) > 0\n"))
     assert 4 * states(old) <= states(mixed(old, new, World(), Way.FREELY).protocol) <= 8 * states(old)
+
+
+TWO_KINDS = """protocol kinds
+process client:
+    fresh: bool = false
+    leads: bool = false
+process service:
+    fresh: bool = false
+message ask() from client to service
+network: reliable
+faults: restart
+on start at service:
+    fresh := true
+action acquire at client if not leads and not fresh:
+    leads := true
+on ask() from c:
+    assert not fresh
+leader at client if leads with token 1
+check c: 1 client, 1 service
+"""
+
+
+def test_a_kind_that_does_not_change_starts_as_its_handlers_expect() -> None:
+    new = TWO_KINDS.replace("fresh: bool = false\n    leads", "fresh: bool = true\n    leads")
+    new = new.replace("and not fresh:", "and fresh:\n    broadcast ask()")
+    found = ask(protocol(TWO_KINDS), protocol(new), World(), Options(), back=False, freely=False)
+    assert found.answer is Answer.VIOLATED
+
+
+USED = """protocol used
+process node:
+    durable members: set of node = founders
+    durable used: bool = false
+    leads: bool = false
+action stand if self in members and not leads:
+    used := true
+    leads := true
+leader if leads with token 1
+check c: 2 nodes, 1 founders
+"""
+
+
+def test_a_stop_after_which_nobody_can_lead_will_not_do() -> None:
+    new = USED.replace("not leads:\n    used := true", "not leads and not used:\n    used := false")
+    found = ask(protocol(USED), protocol(new), World(), Options(), back=False, freely=False, stop=True)
+    assert violated(found.out) == "somebody_can_lead"

@@ -9,10 +9,11 @@ import pytest
 from oneleader.modelcheck.search.checks import Options, described_sizes, models_of
 from oneleader.modelcheck.upgrades.changing import Way
 from oneleader.modelcheck.upgrades.mixed import World, mixed
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.shipped import shipped
-from oneleader.spec.succession import Unrelated
+from oneleader.spec.succession import Unrelated, begun_from
 from oneleader.spec.typecheck import load
-from tests.modelcheck.upgrades.specs import ASKS_FIRST, FOUNDED, VOTES, protocol
+from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, FOUNDED, PLEAS, VOTES, protocol
 from tests.successor import SPEC, successor
 
 
@@ -132,3 +133,20 @@ def test_all_who_ran_the_old_spec_are_founders() -> None:
     assert mixed(old, new, World(), Way.STOPPED).check.rows[0].founders is None
     with pytest.raises(Unrelated, match="leave `founders` out"):
         mixed(old, new, World(within="3 nodes, 2 founders, term <= 1"), Way.STOPPED)
+
+
+def test_no_disk_is_lost_while_specs_change() -> None:
+    old, new = (protocol(one.replace("faults: restart", "faults: restart, disk loss")) for one in (VOTES, PLEAS))
+    assert [fault.kind.value for fault in mixed(old, new, World(), Way.ONCE).protocol.faults] == ["restart"]
+    with pytest.raises(Unrelated, match="lost disks are not covered"):
+        mixed(old, new, World(faults=old.faults), Way.ONCE)
+
+
+def test_newcomers_begin_alike_in_both() -> None:
+    with pytest.raises(Unrelated, match="another `term`"):
+        mixed(protocol(FOUNDED), protocol(FOUNDED.replace("term: nat = 0", "term: nat = 1")), World(), Way.ONCE)
+
+
+def test_nothing_begins_with_what_was_not_on_disk() -> None:
+    with pytest.raises(SpecError, match="`leads` is gone when a node of votes has stopped"):
+        begun_from(["choice = if leads then self else none"], protocol(VOTES), protocol(CHOICES))

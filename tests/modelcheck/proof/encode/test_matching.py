@@ -3,6 +3,7 @@
 import pytest
 
 from oneleader.modelcheck.proof.certify.cnf import clauses_of as propositional
+from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.needed import needed
 from oneleader.modelcheck.proof.solvers import incremental, solved
 from oneleader.spec.source import Source
@@ -106,3 +107,12 @@ def test_hypotheses_that_a_solver_needs_are_enough() -> None:
             names = needed(asked.setting, one, one.goals[0])
             assert names is not None
             assert asked.answer(key, {held.name for held in one.hypotheses} - set(names)) == "unsat"
+
+
+@pytest.mark.slow
+def test_what_is_given_up_on_in_haste_is_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.modelcheck.proof.discharge.GUIDED_SECONDS", 0.001)
+    protocol = check(Source("passed_on.elect", PASSED_ON))[0]
+    settings = {size: questions(protocol, size).setting for size in (2, 3)}
+    clauses = tuple(one.name for one in protocol.properties if one.kind.value in ("safety", "invariant"))
+    assert all(one.proved for one in discharge(settings, clauses, 300.0, 1, lambda _: None))
