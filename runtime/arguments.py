@@ -28,7 +28,9 @@ def parse_node(name: str, process: Process[Any, Any], line: list[str]) -> argpar
         name,
         f"A node of {process.protocol}.",
         f"`{name} run CONFIG -- COMMAND` runs a command only while this host leads, and `{name} certificates CONFIG` "
-        "makes the nodes' certificates: see the `--help` of each.",
+        "makes the nodes' certificates"
+        + (f"; `{name} members CONFIG` says who is a member, or changes it" if process.founders is not None else "")
+        + ": see the `--help` of each.",
     )
     parser.add_argument(
         "--check", action="store_true", help="check the configuration and its certificates, run nothing"

@@ -15,6 +15,7 @@ import msgspec
 from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.durations import LEASE, BadDuration, Timers, between, check_leases, timers_of, unwise
 from oneleader.runtime.process import Name, Process, Timer
+from oneleader.runtime.storage import FOUNDED_BY
 from oneleader.runtime.text_file import NoText, read_text
 from oneleader.runtime.transport.addresses import Address, BadAddress, parse_address
 
@@ -238,7 +239,6 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
 
 
 FOUNDERS = "founders"
-FOUNDED_BY = ", founded by "
 """Under this name an emitted process finds them beside the kinds of process."""
 
 

@@ -11,6 +11,7 @@ counts."""
 from __future__ import annotations
 
 import asyncio
+import logging
 import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Protocol
@@ -34,6 +35,10 @@ FEWEST = 2
 """Members: one alone would wait for ever for a vote."""
 PATIENCE = 3.0
 """After so many seconds whoever asked is told what it waits for."""
+FAREWELL = 1.0
+"""Seconds for which a member that was removed is still sent to."""
+
+log = logging.getLogger("oneleader")
 
 
 class Where(msgspec.Struct, frozen=True, array_like=True):
@@ -174,6 +179,13 @@ class Electorate:
             taken = next((other for other, its in self._settings.addresses.items() if its == where), one)
             if taken == gone == self._settings.me:
                 raise CannotChange(f"{gone} runs at {where} still, and it is who was asked: stop it, and ask another")
+            if taken == gone and self._answers(taken):
+                raise CannotChange(f"{gone} answers at {where} still: stop it, and start {one} there first")
+            before = self._settings.addresses.get(one, where)
+            if one in self.members() and before != where:
+                if self._answers(one):
+                    raise CannotChange(f"{one} is a member, and answers at {before}: to move it, stop it there first")
+                told(f"{one} moves from {before} to {where}")
             if taken == gone or (taken != one and self._is_gone(taken)):
                 self._place(taken, None)
             elif taken != one:
@@ -191,10 +203,16 @@ class Electorate:
         left = set(self.members()) - {one}
         if one in self.members() and len(left) < FEWEST:
             raise CannotChange(f"without {one} nobody is left to vote for another: add a member first")
-        told(_planned(f"{one} is to go", left))
+        is_member = one in self.members()
+        told(_planned(f"{one} is to go" if is_member else f"{one} is no member, as far as this node knows", left))
         await self._change(one, stays=False, told=told)
+        if self._answers(one):  # it hears of it after the others, and not at all once its address is forgotten
+            await asyncio.sleep(FAREWELL)
         self._place(one, None)
         self._takes_part()  # its disk may have failed at that
+
+    def _answers(self, one: Name) -> bool:
+        return one in self._settings.peers and self._transport.trouble(one) is None
 
     def _is_gone(self, one: Name) -> bool:
         """Whether an address is left over: of a newcomer that never came, or of a member that has gone."""
@@ -266,6 +284,8 @@ class Electorate:
             case Wish():
                 self._grant(note)
             case Granted():
+                if note == Granted(self._settings.me.number, stays=False):
+                    log.warning("%s was removed from the members: stop it", self._settings.me)
                 if note in self._awaited:
                     self._awaited[note].set()
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import msgspec
 
-from oneleader.runtime.config import FOUNDED_BY, FOUNDERS
+from oneleader.runtime.config import FOUNDERS
 from oneleader.runtime.process import Everyone, Name, Predecessor, Process
-from oneleader.runtime.storage import ForeignState, Identity, Inherited
+from oneleader.runtime.storage import FOUNDED_BY, ForeignState, Identity, Inherited
 from oneleader.runtime.transport.handshake import Called
 from oneleader.runtime.wire import fields_of, name_in
 
@@ -25,7 +25,8 @@ def inherited(process: Process[Any, Any], identity: Identity, me: Name, everyone
         return None
     cluster = identity.cluster.rpartition(FOUNDED_BY)[0] if before.founded_anew else identity.cluster
     old = Identity(before.protocol, before.spec_names, cluster, identity.sizes, identity.process)
-    return Inherited(old, taking_over(process, before, me, everyone))
+    founders = "Name all members that it had as `founders`, and no others; change members once the cluster runs"
+    return Inherited(old, taking_over(process, before, me, everyone), founders if before.founded_anew else "")
 
 
 def taking_over(

@@ -37,6 +37,8 @@ READ: Final = (1, FORMAT)
 """The versions that can be opened. A file of an older one is brought to this one then."""
 APPLICATION: Final = 0x4F4E4C44
 """How SQLite's header says that a file is one of ours."""
+FOUNDED_BY: Final = ", founded by "
+"""Stands between the name of a cluster and its founders."""
 CLOSED_WITHIN: Final = 5.0
 SMALLEST: Final = 512
 """So many bytes has the smallest database of SQLite."""
@@ -84,10 +86,12 @@ class Identity:
 
 @dataclass(frozen=True)
 class Inherited:
-    """A state of another spec that a process may take over: `taken` makes its fields of those that are there."""
+    """A state of another spec that a process may take over: `taken` makes its fields of those that are there.
+    `other_size` is what to do where the state is that of a cluster of another size, if that is not the usual."""
 
     identity: Identity
     taken: Callable[[Mapping[str, bytes]], Mapping[str, bytes]]
+    other_size: str = ""
 
 
 class DurableStore(Protocol):
@@ -191,7 +195,7 @@ class Storage:
             if inherited is not None and not _others(inherited.identity, whose):
                 fields = dict(inherited.taken(fields))
             elif inherited is not None and _others(inherited.identity, whose) == ["size"]:
-                _expect_same(path, inherited.identity, whose)
+                _expect_same(path, inherited.identity, whose, inherited.other_size)
             else:
                 _expect_same(path, identity, whose)
             _settle(path, connection)
@@ -431,15 +435,21 @@ def _others(identity: Identity, found: Mapping[str, str]) -> list[str]:
     return [name for name in names if name != "spec" or found.get(name) not in identity.spec]
 
 
-def _expect_same(path: Path, identity: Identity, found: Mapping[str, str]) -> None:
+def _expect_same(path: Path, identity: Identity, found: Mapping[str, str], other_size: str = "") -> None:
     expected, names = described(identity), _others(identity, found)
     if not names:
         return
     differences = "; ".join(f"expected {name} `{expected[name]}`, found `{found.get(name, '')}`" for name in names)
-    if "cluster" in names or "process" in names:
+    founded = [one.partition(FOUNDED_BY) for one in (identity.cluster, found.get("cluster", ""))]
+    if "cluster" in names and "process" not in names and founded[0][:2] == founded[1][:2]:
+        advice = (
+            "Say the founders that it was started with. If those were wrong, and it never was a member, let it join "
+            "under the next name, with a new file"
+        )
+    elif "cluster" in names or "process" in names:
         advice = "Give each process the path of its own file"
     elif names == ["size"]:
-        advice = (
+        advice = other_size or (
             "Give all nodes the members that they had. To have others, stop all nodes, and let all of them start as a "
             "new cluster, with a new name and new files"
         )

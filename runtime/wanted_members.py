@@ -1,5 +1,6 @@
 """Members as a file wants them: a node that is told to read its configuration anew adds and removes until they are
-those of `wanted-members`. At its start it does not: a file that was left behind would undo later changes."""
+those of `wanted-members`. Each list is followed once, and not the one that it started with: a line that was left
+behind would undo later changes."""
 
 from __future__ import annotations
 
@@ -20,6 +21,7 @@ class Following:
 
     def __init__(self, electorate: Electorate, own: Settings, read: Callable[[], Settings]) -> None:
         self._electorate, self._own, self._read = electorate, own, read
+        self._followed = set(own.config.wanted_members)
         self._changing: asyncio.Task[None] | None = None
 
     def reload(self) -> None:
@@ -32,6 +34,11 @@ class Following:
         if (found.cluster, found.me) != (self._own.cluster, self._own.me):
             log.error("members are not changed: the configuration is that of %s of %s now", found.me, found.cluster)
             return
+        if self._followed == set(found.config.wanted_members):
+            if self._followed:
+                log.info("wanted-members is as it was: no change is asked for anew")
+            return
+        self._followed = set(found.config.wanted_members)
         self.close()
         wanted = {one: where for one, where in found.addresses.items() if str(one) in found.config.wanted_members}
         if wanted:
@@ -57,6 +64,7 @@ class Following:
             for one in sorted(set(electorate.members()) - wanted.keys(), key=lambda one: (one == self._own.me, one)):
                 await electorate.remove(str(one), told)
         except CannotChange as problem:
+            self._followed = set()
             log.error("members are not those of wanted-members: %s", problem)
         else:
             log.info("all changes that wanted-members asks for are made")

@@ -115,7 +115,7 @@ def _stop(stopped: Asked, old: str, new: str) -> Iterator[str]:
     match stopped.answer:
         case Answer.HOLDS:
             yield "with a stop it can be changed, and tokens go on:"
-            yield f"  1. oneleader generate {new} --upgrades {old}, and install that on all hosts"
+            yield f"  1. oneleader generate {new} --upgrades {old} (or bundle), and install that on all hosts"
             yield "  2. stop all nodes, and see that none is left"
             if is_founded_anew(stopped.mixed.succession):
                 yield "     name all of them as `founders` in each configuration"

@@ -115,8 +115,8 @@ def test_the_commands_of_the_docs_change_members_and_no_certificate(command: tup
 
 
 def test_members_follow_a_file_that_is_read_anew(command: tuple[str, ...], tmp_path: Path) -> None:
-    def logged(words: str) -> None:
-        eventually(lambda: words in (tmp_path / "node1.log").read_text(encoding="utf-8") or None, words)
+    def logged(words: str, of: int = 1) -> None:
+        eventually(lambda: words in (tmp_path / f"node{of}.log").read_text(encoding="utf-8") or None, words)
 
     with nodes(command, tmp_path, size=4, founders=3) as cluster:
         eventually(cluster.leader, "a leader")
@@ -130,6 +130,22 @@ def test_members_follow_a_file_that_is_read_anew(command: tuple[str, ...], tmp_p
         cluster.running[1].send_signal(signal.SIGHUP)
         logged("all changes that wanted-members asks for are made")
         eventually(lambda: members(cluster, 4) == ["node1", "node2", "node4"] or None, "a member that has heard of it")
+        logged("node3 was removed from the members", of=3)
+        ask(cluster, 1, "add", "node3", cluster.addresses[3])
+        cluster.running[1].send_signal(signal.SIGHUP)  # as for a new certificate
+        logged("wanted-members is as it was")
+
+
+def test_a_member_that_answers_keeps_its_address(command: tuple[str, ...], tmp_path: Path) -> None:
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        eventually(lambda: (cluster.status(1) or {}).get("connected", {}).get("node2") or None, "a connection")
+        for change, says in (
+            (("replace", "node2", "node4", cluster.addresses[2]), "node2 answers at"),
+            (("add", "node2", cluster.addresses[4]), "to move it, stop it there first"),
+        ):
+            line = [*command, "members", str(cluster.file(1)), *change]
+            done = subprocess.run(line, capture_output=True, text=True, timeout=120, check=False)
+            assert (done.returncode, says in done.stderr) == (2, True), done.stdout + done.stderr
 
 
 def test_what_cannot_be_done_is_said(command: tuple[str, ...], tmp_path: Path) -> None:

@@ -123,7 +123,11 @@ def test_it_talks_to_the_older_ones_only_where_that_was_checked(process: Process
 
 @pytest.mark.parametrize(
     ("founders", "refusal"),
-    [({0, 1, 2}, ""), ({0, 1}, "expected size `2 node`, found `3 node`"), ({0, 1, 3}, '"node1", "node2", "node3"')],
+    [
+        ({0, 1, 2}, ""),
+        ({0, 1}, "found `3 node`. Name all members that it had as `founders`"),
+        ({0, 1, 3}, '"node1", "node2", "node3"'),
+    ],
 )
 def test_the_fixed_members_are_the_founders(tmp_path: Path, founders: set[int], refusal: str) -> None:
     old, new = protocol(VOTES), protocol(FOUNDED)
@@ -138,3 +142,9 @@ def test_the_fixed_members_are_the_founders(tmp_path: Path, founders: set[int], 
                 Storage.open(tmp_path / "state", own, inherited=before)
         with Storage.open(tmp_path / "state", OLD if refusal else own, inherited=None if refusal else before) as state:
             assert state.load()["term"] == b"\x07"
+
+
+def test_who_was_started_with_other_founders_is_told_so(tmp_path: Path) -> None:
+    Storage.open(tmp_path / "state", replace(OLD, cluster="blue, founded by node1, node4")).close()
+    with pytest.raises(ForeignState, match="Say the founders that it was started with"):
+        Storage.open(tmp_path / "state", replace(OLD, cluster="blue, founded by node1, node2"))
