@@ -13,9 +13,11 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
 from oneleader.modelcheck.semantics.reference import Handled, crashed
 from oneleader.modelcheck.show.changes import describe_changes
-from oneleader.modelcheck.show.trace_scenes import describe_sends, describe_step
+from oneleader.modelcheck.show.trace_scenes import describe_sends, describe_step, listed
 from oneleader.modelcheck.traces.trace import Shown, Trace
 from oneleader.spec.show import show_value
+
+WIDTH = 96
 
 
 def report(found: Refinement) -> Iterator[str | Trace]:
@@ -63,8 +65,8 @@ def _covered(found: Refinement) -> Iterator[str]:
     if unknown := [one.name for one in pair.full.messages if not pair.knows(one.name)]:
         yield f"{core} does not see {', '.join(unknown)}"
     follow, left = carried(pair)
-    yield f"where they are proved of {core} for such a size, these properties of it hold of {full}, as {core} sees it:"
-    yield f"  {', '.join(follow)}"
+    yield f"these properties of {core}, where proved for such a size, hold of {full}, as {core} sees it:"
+    yield from (f"  {line}" for line in listed(list(follow), WIDTH))
     for why in dict.fromkeys(left.values()):
         yield f"nothing follows for {', '.join(name for name in left if left[name] == why)}: {why}"
 
