@@ -10,12 +10,12 @@ from typing import TypeAlias
 import msgspec
 
 PROTOCOL = "lease"
-SPEC_SHA256 = "817a3ed5aac359347729e5fd0f7536e50f6709781a68317317716454869cf558"
+SPEC_SHA256 = "89ef9f3d0a0bc47d0cbc25711a3c20c3686199aa69af4bf3f4ee11f838c6f503"
 """Of the spec's text."""
 SPEC_NAMES = (
     "1:2203529400e711da97aa9209953a9972b5ba320c95b5b8c5e9a6336ab22e0cba",
     "4c21aa9a465f6894cdb394a45dff427e764c185867c4c347b29d5efcbfe46aa4",
-    "817a3ed5aac359347729e5fd0f7536e50f6709781a68317317716454869cf558",
+    "89ef9f3d0a0bc47d0cbc25711a3c20c3686199aa69af4bf3f4ee11f838c6f503",
 )
 """What its meaning is called. A node whose spec has none of these names is not talked to."""
 KINDS = (
