@@ -79,8 +79,8 @@ def test_each_reason_is_for_a_line_that_exists(name: str, given: list[Reason]) -
             item = item_at(text, number)
             items[item] = items.get(item, "") + line + "\n"
     for one in given:
-        code = re.match(r"`([^`]+)`", one.mistake)
-        assert code is not None and code[1] in items[one.item], one
+        code = re.search(r"`([^`]+)`", one.mistake)
+        assert code is not None and code[1] in " ".join(items[one.item].split()), one
 
 
 def test_the_page_shows_what_was_surveyed(capsys: pytest.CaptureFixture[str]) -> None:

@@ -108,7 +108,7 @@ def test_the_example_has_every_setting_with_its_default() -> None:
     changing = tomllib.loads(_uncommented(files("production_members")["node.example.toml"]))
     # What stands instead of members stands in a sentence.
     assert set(changing) | {"coordination"} == {field.encode_name for field in msgspec.structs.fields(Config)}
-    assert set(shown) == set(changing) - {"founders"}
+    assert set(shown) == set(changing) - {"founders", "wanted-members"}
     assert (shown["hints"], shown["insecure"]) == (True, False)
     for timer in PROCESS.timers.values():
         assert timer.name in shown["timers"]

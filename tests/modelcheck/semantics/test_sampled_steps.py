@@ -68,6 +68,8 @@ def test_few_states_are_enough_for_every_handler_and_branch(path: Path) -> None:
     """In the smallest model of a check; where members change, its rows take them together."""
     protocol = without_time(load(path)[0])
     models = models_of(protocol, protocol.checks[0], Options()) if told(protocol) else [model_at(path)]
+    if path.stem == "viewstamped":  # its smallest row is for a second round, and leaves a branch to the first row
+        models = models_of(protocol, protocol.checks[0], Options())[:1]
     found = [sampled(model, 1000, 175) for model in models]
     assert {point for one in found for point in one.taken} >= expected(models[0])
     assert all(one.states <= 175 for one in found)
