@@ -113,6 +113,7 @@ def world_of(protocol: Protocol, request: SimulateOptions, both: Mixed | None = 
     )
     row = row_of_cluster(request.spec, protocol, request.within)
     sizes, founders = row.sizes[0], row.founders
+    assert not isinstance(founders, frozenset)  # a row as it is written says how many
     timers = durations_of_timers(protocol, request.timers)
     faults = _faults(allowing, request.faults, sizes, upgrades=both is not None)
     if "members" in faults and request.within is None and founders is None:
