@@ -19,7 +19,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import render, render_rich
-from oneleader.spec.shipped import located, near
+from oneleader.spec.shipped import located, near, shipped
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import NoText
 from oneleader.spec.typecheck import load
@@ -159,8 +159,10 @@ def remarks() -> Callable[[str], None]:
 
 
 def core_named(spec: Path, full: Protocol) -> Path | None:
-    """The core that a spec names: the file beside it, or else a shipped one."""
+    """The core that a spec names: the file beside it, or else a shipped one. Ends the run where it is neither."""
     if full.refines is None:
         return None
     beside = existing(spec).with_name(f"{full.refines.core}.elect")
+    if not beside.is_file() and full.refines.core not in shipped():
+        fail(f"{spec} says `refines {full.refines.core}`, and there is no {beside}, nor a shipped spec of that name")
     return beside if beside.is_file() else Path(full.refines.core)

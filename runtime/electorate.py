@@ -183,7 +183,7 @@ class Electorate:
                 raise CannotChange(f"{gone} answers at {where} still: stop it, and start {one} there first")
             before = self._settings.addresses.get(one, where)
             if one in self.members() and before != where:
-                if self._answers(one):
+                if one == self._settings.me or self._answers(one):
                     raise CannotChange(f"{one} is a member, and answers at {before}: to move it, stop it there first")
                 told(f"{one} moves from {before} to {where}")
             if taken == gone or (taken != one and self._is_gone(taken)):
@@ -200,10 +200,9 @@ class Electorate:
         """Makes a member none. It may be gone already. Raises CannotChange."""
         one = self._named(name)
         self._takes_part()
-        left = set(self.members()) - {one}
-        if one in self.members() and len(left) < FEWEST:
+        left, is_member = set(self.members()) - {one}, one in self.members()
+        if is_member and len(left) < FEWEST:
             raise CannotChange(f"without {one} nobody is left to vote for another: add a member first")
-        is_member = one in self.members()
         told(_planned(f"{one} is to go" if is_member else f"{one} is no member, as far as this node knows", left))
         await self._change(one, stays=False, told=told)
         if self._answers(one):  # it hears of it after the others, and not at all once its address is forgotten

@@ -64,7 +64,6 @@ class Following:
             for one in sorted(set(electorate.members()) - wanted.keys(), key=lambda one: (one == self._own.me, one)):
                 await electorate.remove(str(one), told)
         except CannotChange as problem:
-            self._followed = set()
-            log.error("members are not those of wanted-members: %s", problem)
+            log.error("members are not those of wanted-members: %s; go on with the command `members`", problem)
         else:
             log.info("all changes that wanted-members asks for are made")

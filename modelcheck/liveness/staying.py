@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from itertools import combinations
 
@@ -29,13 +29,18 @@ def who_may_be_gone(model: Model, claim: Property) -> tuple[tuple[Name, ...], ..
 def groups_of(model: Model, kind: str) -> tuple[tuple[Name, ...], ...]:
     """Whom a quorum of a kind can do without: for each least quorum, all others of the kind."""
     names = model.names[model.kind_index[kind]]
-    numbers = range(len(names))
-    quorums: list[frozenset[int]] = []
+    quorums = _least(names, lambda some: is_quorum(model, kind, frozenset(name.number for name in some)))
+    return tuple(tuple(name for name in names if name not in some) for some in quorums)
+
+
+def _least(names: Sequence[Name], is_enough: Callable[[frozenset[Name]], bool]) -> list[frozenset[Name]]:
+    """The sets that are enough, and have no smaller one in them that is."""
+    found: list[frozenset[Name]] = []
     for size in range(len(names) + 1):
-        for some in map(frozenset, combinations(numbers, size)):
-            if not any(one <= some for one in quorums) and is_quorum(model, kind, some):
-                quorums.append(some)
-    return tuple(tuple(name for name in names if name.number not in some) for some in quorums)
+        for some in map(frozenset, combinations(names, size)):
+            if not any(one <= some for one in found) and is_enough(some):
+                found.append(some)
+    return found
 
 
 def all_but_one(model: Model, kind: str) -> tuple[tuple[Name, ...], ...]:
@@ -58,15 +63,9 @@ def is_least_quorum(model: Model, claim: Property, state: State, gone: Sequence[
     return (not gone or is_enough(left)) and not any(is_enough(left - {one}) for one in left)
 
 
-def least_quorums_of(model: Model, state: State, asker: Name) -> Iterator[frozenset[Name]]:
-    """The sets that are a quorum to a process, and have no smaller one in them."""
-    names = model.names[model.kind_index[asker.kind]]
-    found: list[frozenset[Name]] = []
-    for size in range(len(names) + 1):
-        for some in map(frozenset, combinations(names, size)):
-            if not any(one <= some for one in found) and is_quorum_to(model, state, asker, some):
-                found.append(some)
-                yield some
+def least_quorums_of(model: Model, state: State, asker: Name) -> list[frozenset[Name]]:
+    """By its own variables."""
+    return _least(model.names[model.kind_index[asker.kind]], lambda some: is_quorum_to(model, state, asker, some))
 
 
 def is_quorum_to(model: Model, state: State, asker: Name, some: Collection[Name]) -> bool:

@@ -31,7 +31,7 @@ def spared_of(model: Model, claim: Property) -> Iterator[tuple[Name, ...]]:
     assert start is not None
     for subject in model.names[model.kind_index[claim.about]]:
         if claim.quorum_is_own:
-            quorums = list(least_quorums_of(model, start, subject))
+            quorums = least_quorums_of(model, start, subject)
         else:
             quorums = [frozenset(of_quorum) - set(others) for others in groups_of(model, claim.quorum_of)]
         with_it = [some for some in quorums if subject in some] or quorums

@@ -60,7 +60,7 @@ def _of_a_stop(found: Upgrade, old: str, new: str) -> Iterator[str]:
     yield f"{old} -> {new}: {answers[found.answer]}"
     going, model = found.out.mixed.succession, found.out.decisive.model
     yield from (f"  {line}" for line in _stop(found.out, old, new))
-    if found.wrong is not None and (names := _first_values(found, found.wrong)):
+    if violated(found.out) not in ("", SOMEBODY_CAN_LEAD) and (names := _first_values(found, found.out)):
         yield f"  {_begin_with(names[0])}"
     yield f"  {_on_disk(going)}"
     yield f"  network: {described_network(model.network)}; faults: {described_faults(model)}"

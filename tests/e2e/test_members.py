@@ -136,12 +136,40 @@ def test_members_follow_a_file_that_is_read_anew(command: tuple[str, ...], tmp_p
         logged("wanted-members is as it was")
 
 
+def test_a_list_that_could_not_be_followed_is_not_tried_at_the_next_reload(
+    command: tuple[str, ...], tmp_path: Path
+) -> None:
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        eventually(lambda: (cluster.status(1) or {}).get("connected", {}).get("node3") or None, "a connection")
+        text = cluster.file(1).read_text(encoding="utf-8").replace("node3 = ", "node4 = ")
+        cluster.file(1).write_text(f'wanted-members = ["node1", "node2", "node4"]\n{text}', encoding="utf-8")
+        for words in ("node3 answers at", "wanted-members is as it was"):
+            cluster.running[1].send_signal(signal.SIGHUP)
+            eventually(lambda words=words: words in (tmp_path / "node1.log").read_text("utf-8") or None, words)
+
+
+def test_a_member_moves_to_another_address(command: tuple[str, ...], tmp_path: Path) -> None:
+    def reaches(of: int) -> bool | None:
+        return (cluster.status(of) or {}).get("connected", {}).get("node3")
+
+    with nodes(command, tmp_path, size=4, founders=3) as cluster:
+        eventually(lambda: (cluster.leader() and reaches(1) and reaches(2)) or None, "a leader, and connections")
+        cluster.kill(3)
+        eventually(lambda: reaches(1) is False or None, "a connection that has ended")
+        moved = cluster.file(3).read_text(encoding="utf-8").replace(cluster.addresses[3], cluster.addresses[4])
+        cluster.file(3).write_text(moved, encoding="utf-8")
+        cluster.start(3)
+        assert ask(cluster, 1, "add", "node3", cluster.addresses[4])[0].startswith("node3 moves from")
+        eventually(lambda: reaches(2) or None, "another member that has found it")
+
+
 def test_a_member_that_answers_keeps_its_address(command: tuple[str, ...], tmp_path: Path) -> None:
     with nodes(command, tmp_path, size=4, founders=3) as cluster:
         eventually(lambda: (cluster.status(1) or {}).get("connected", {}).get("node2") or None, "a connection")
         for change, says in (
             (("replace", "node2", "node4", cluster.addresses[2]), "node2 answers at"),
             (("add", "node2", cluster.addresses[4]), "to move it, stop it there first"),
+            (("add", "node1", cluster.addresses[4]), "to move it, stop it there first"),
         ):
             line = [*command, "members", str(cluster.file(1)), *change]
             done = subprocess.run(line, capture_output=True, text=True, timeout=120, check=False)
@@ -276,15 +304,20 @@ def test_a_cluster_of_fixed_members_becomes_one_whose_members_change(
     assert "once all of them are stopped" in made.stdout, made.stdout + made.stderr
     with nodes((sys.executable, "-m", "oneleader.generated.raft"), tmp_path) as fixed:
         first, token = eventually(fixed.leader, "a leader")
-        fixed.kill(first)
+        lose_disk(fixed, first)
         _, token = eventually(lambda: fixed.leader(token), "a second leader")
+    left = [number for number in (1, 2, 3) if number != first]
     cluster = Nodes((sys.executable, "-m", "founded"), tmp_path, size=4, founders=3)
     try:
-        for number in (1, 2, 3, 4):
+        for number in (*left, first):
             cluster.start(number)
+        assert "`members replace" in stays_out(cluster, first)
+        cluster.kill(first)
+        cluster.start(4)
         assert eventually(cluster.leader, "a leader of the new spec")[1] > token
-        ask(cluster, 1, "add", "node4", cluster.addresses[4])
-        eventually(lambda: "node4" in members(cluster, 2) or None, "a member that has heard of it")
+        ask(cluster, left[0], "replace", f"node{first}", "node4", cluster.addresses[4])
+        wanted = [f"node{number}" for number in (*left, 4)]
+        eventually(lambda: members(cluster, left[1]) == wanted or None, "a member that has heard of it")
     finally:
         for number in tuple(cluster.running):
             cluster.kill(number)

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import re
 
+import msgspec
 import pytest
 
 from oneleader.codegen.murphi.program import murphi
+from oneleader.codegen.python.loaded import loaded
+from oneleader.codegen.python.package import package_of
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, Wanted
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
+from oneleader.runtime.steps import Reset
 from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
@@ -162,3 +166,13 @@ def test_a_leader_that_never_hears_of_a_newer_term_leaves_a_quorum_without_one()
     (found,) = run_check(protocol, row, Options(only=only)).explorations
     assert found.answer is Answer.VIOLATED
     assert found.trace is not None and len(found.trace) == 9 and is_behaviour(found.trace)
+
+
+def test_a_change_of_members_gives_the_leader_a_whole_timeout() -> None:
+    """No check sees it, as the timer is always armed; but a leader whose timer was about to run out would give up."""
+    spec, _ = load(PROTOCOLS / "production_members.elect")
+    with loaded(spec, {one.name: one.text for one in package_of(spec)}) as modules:
+        node, three = modules["node"], frozenset(range(3))
+        everyone = {"node": three, "founders": three}
+        leading = msgspec.structs.replace(node.initial(everyone), term=1, role="leader", backers=three)
+        assert Reset("election") in node.remove(0, everyone, leading, 2).effects
