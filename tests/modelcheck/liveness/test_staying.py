@@ -118,7 +118,7 @@ stays it_has at client with a quorum of node within 1 s: has
 @engines
 def test_a_founder_does_not_stand_for_who_is_none(native: bool) -> None:
     text = SHRINKS.replace("if not done", "if not done and self in members").replace("members := {self}", "pass")
-    text += "fairness: weak action finish\nleads_to it_finishes: true ~> done\n"
+    text += "fairness: weak action finish\nleads_to it_finishes: not done ~> done\n"
     assert led_to(model(text, "2 nodes"), "it_finishes", native=native).holds
     assert led_to(model(text, "2 nodes, 1 founders"), "it_finishes", native=native).holds is False
 

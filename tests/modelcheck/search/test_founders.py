@@ -26,6 +26,20 @@ check c: 2 nodes, 1 founders
 """
 """No handler of a leader reads its members: only `elected by` does."""
 
+DEMANDING = """protocol demanding
+process node ordered:
+    needed: int 0..1 = 0
+    leads: bool = false
+define quorum(s: set of node): size(s) > needed
+action stand if not leads:
+    leads := true
+input demand() if leads:
+    needed := 1
+leader if leads with token (1, self), elected by {self}
+check c: 2 nodes
+"""
+"""The same of a variable that does not begin with the founders."""
+
 UNREAD = """protocol unread
 process node:
     durable members: set of node = founders
@@ -113,6 +127,11 @@ def test_what_is_wrong_is_found_with_a_run(text: str) -> None:
     verdict = run_check(spec, spec.checks[0], Options())
     (trace,) = (one.trace for one in verdict.explorations if one.answer is Answer.VIOLATED)
     assert is_behaviour(trace)
+
+
+def test_what_only_a_quorum_reads_is_not_dead() -> None:
+    spec = protocol(DEMANDING)
+    assert run_check(spec, spec.checks[0], Options()).answer is Answer.VIOLATED
 
 
 def test_a_run_of_other_founders_ends_nothing() -> None:
