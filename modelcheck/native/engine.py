@@ -30,6 +30,7 @@ class SearchOptions(ctypes.Structure):
         ("max_depth", c_uint32),
         ("stop_at_violation", c_uint32),
         ("keep_levels", c_uint32),
+        ("max_states", c_uint64),
     ]
 
 
@@ -192,6 +193,7 @@ class NativeSearch:
             2**32 - 1 if limits.max_depth is None else limits.max_depth,
             int(limits.stop_at_violation),
             0,
+            limits.max_states,
         )
         self._search = c_void_p(of.core.search_new(byref(options)))
         if self._search.value is None:

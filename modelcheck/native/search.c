@@ -38,6 +38,7 @@ struct options {
     uint32_t max_depth;    /* levels to expand; UINT32_MAX: all */
     uint32_t stop_at_violation;
     uint32_t keep_levels;
+    uint64_t max_states;   /* with more, no level is begun; 0: no limit */
 };
 
 struct progress {
@@ -560,6 +561,12 @@ static void level_remember(struct search *s, int more)
     }
 }
 
+static int may_go_deeper(struct search *s)
+{
+    const uint64_t most = s->options.max_states;
+    return s->level_count - 1 < s->options.max_depth && (!most || atomic_load(&s->states) <= most);
+}
+
 /* All workers are idle: their new states become the next level. Returns whether to go on. */
 static int level_finish(struct search *s)
 {
@@ -641,7 +648,7 @@ static int level_finish(struct search *s)
         s->level_count--;
     }
     else {
-        const int more = s->level_count - 1 < s->options.max_depth;
+        const int more = may_go_deeper(s);
         if (s->keep)
             level_remember(s, more);
         if (more)
@@ -823,7 +830,7 @@ API struct search *search_new(const struct options *options)
 API int search_run(struct search *s)
 {
     s->started = s->kept_at = now();
-    if (s->resumed && s->level_count - 1 >= s->options.max_depth)
+    if (s->resumed && !may_go_deeper(s))
         s->status = DEPTH_REACHED;
     else
         run_threads(s, worker_run);
@@ -922,6 +929,7 @@ API int search_trace(struct search *first, const uint64_t *state, uint32_t depth
     options.max_depth = depth;
     options.stop_at_violation = 0;
     options.keep_levels = 1;
+    options.max_states = 0;
     search_forget(first);
     struct search *s = search_new(&options);
     if (!s)

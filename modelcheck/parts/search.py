@@ -165,6 +165,8 @@ class PartedSearch:
     def _levels(self) -> Status:
         emitted, limits = self.explorer.emitted, self._limits
         while limits.max_depth is None or len(self._totals.levels) <= limits.max_depth:
+            if 0 < limits.max_states < sum(self._totals.levels):
+                break
             self._level()
             totals = self._totals.then(self._next)
             if limits.stop_at_violation and totals.is_violated(emitted):

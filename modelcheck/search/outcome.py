@@ -25,13 +25,14 @@ class Status(Enum):
 
 @dataclass(frozen=True)
 class Limits:
-    """0 or None is no limit."""
+    """0 or None is no limit. No level is begun once there are more than `max_states`: that ends as at a depth."""
 
     threads: int = 1
     memory_bytes: int = 0
     seconds: float = 0.0
     max_depth: int | None = None
     stop_at_violation: bool = True
+    max_states: int = 0
 
 
 @dataclass(frozen=True)
