@@ -7,15 +7,16 @@ PIP    := $(BIN)/python -m pip --disable-pip-version-check install --constraint 
 # What pip does is shown; what it warns of is shown where it fails.
 install = $(PIP) --editable $(1) 2>$(VENV)/warnings || { cat $(VENV)/warnings >&2; exit 1; }
 
-# One stamp for what the tool needs to run, one for what developers need besides.
+# One stamp for what the tool needs to run, one for what developers need besides, one for Ray, which is large.
 RUNTIME := $(VENV)/.installed
 DEV     := $(VENV)/.installed-dev
+RAY     := $(VENV)/.installed-ray
 
 # Every command would compile all modules anew.
 unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
-.PHONY: help setup verify test slow times chaos lint format bench lock codemirror clean
+.PHONY: help setup verify test cluster slow times chaos lint format bench lock codemirror clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' Makefile
@@ -36,6 +37,11 @@ $(DEV): pyproject.toml constraints.txt | $(VENV)/bin/python
 	@$(call install,'.[dev]')
 	@touch $@ $(RUNTIME)
 
+$(RAY): $(DEV)
+	@echo "Installing Ray into $(VENV)/"
+	@$(call install,'.[cluster]')
+	@touch $@
+
 setup: $(RUNTIME) ## create .venv with all that the commands need
 	@echo "Ready: $(BIN)/oneleader --help"
 
@@ -47,7 +53,10 @@ verify: $(RUNTIME) ## check Raft's election on 3, 4 and 5 nodes, then prove it f
 test: $(DEV) ## the tests, but for the slow ones
 	$(BIN)/python -m pytest -n 4 --dist worksteal -m "not slow"
 
-slow: $(DEV) ## the slow tests
+cluster: $(RAY) ## one search on a local cluster of Ray; its other tests are slow
+	$(BIN)/python -m pytest tests/e2e/test_on.py::test_a_local_cluster_gives_the_same_verdict
+
+slow: $(RAY) ## the slow tests
 	$(BIN)/python -m pytest -n 2 -m slow
 
 times: $(DEV) ## measure all tests, and write down which are slow
@@ -76,7 +85,7 @@ bench: $(DEV) ## time explorer and proofs beside their peers, and plot growth (n
 
 lock: ## choose anew the releases that constraints.txt pins
 	rm -rf build/lock && $(PYTHON) -m venv build/lock
-	build/lock/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[dev,compiler]'
+	build/lock/bin/python -m pip --disable-pip-version-check install --quiet --editable '.[dev,cluster,compiler]'
 	{ sed -n '/^#/p' constraints.txt; build/lock/bin/python -m pip freeze --exclude-editable; } > build/constraints.txt
 	mv build/constraints.txt constraints.txt
 	rm -rf build/lock

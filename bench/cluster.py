@@ -12,12 +12,13 @@ import statistics
 import sys
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import msgspec
+import numpy
 
 from bench.cluster_model import CORES, Costs, Shape, cpu, moved, wall
 from bench.disk import MODELS
@@ -39,7 +40,7 @@ COMMAND = "python -m bench.cluster"
 NAMES = tuple(MODELS)[:2]
 WORKERS = (1, 2, 4)
 GOAL = 1.3
-"""One worker takes at most so many times the CPU of the search in one table."""
+"""One worker, with all processes of Ray, takes at most so many times the CPU of the search in one table."""
 MACHINES = (1, 3, 10, 30, 100)
 STATES = 1e11
 SMALL, LARGE = 128 << 10, 8 << 20
@@ -47,10 +48,12 @@ SMALL, LARGE = 128 << 10, 8 << 20
 
 
 class Run(msgspec.Struct, frozen=True):
-    """Seconds of CPU: of the leader and all workers, of the worker that took most, and of Ray's own processes, which
-    take theirs as long as the search lasts. `bytes` are in `batches`."""
+    """Of so many workers with so many threads each; of none, in one table. Seconds of CPU: of the leader and all
+    workers, of the worker that took most, and of Ray's own processes, which take theirs as long as the search lasts.
+    `bytes` are in `batches`."""
 
     workers: int
+    threads: int
     seconds: float
     busiest: float
     of_ray: float
@@ -58,12 +61,23 @@ class Run(msgspec.Struct, frozen=True):
     batches: int
     bytes: int
 
+    @property
+    def in_all(self) -> float:
+        return self.seconds + self.of_ray
+
 
 class Searched(msgspec.Struct, frozen=True):
     name: str
-    in_one_table: float
     shape: Shape
     runs: list[Run]
+
+    def by(self, workers: int, threads: int = 1) -> Run:
+        return next(run for run in self.runs if (run.workers, run.threads) == (workers, threads))
+
+    @property
+    def pairs(self) -> list[tuple[Run, Run]]:
+        """One worker, and one table with as many threads."""
+        return [(run, self.by(0, run.threads)) for run in self.runs if run.workers == 1]
 
 
 class Results(msgspec.Struct, frozen=True):
@@ -73,8 +87,8 @@ class Results(msgspec.Struct, frozen=True):
     searched: list[Searched]
 
 
-def _cpu_of_all() -> float:
-    """Of this process and of all that descend from it."""
+def _cpu_of_each() -> dict[int, float]:
+    """Of this process and of all that descend from it, by their numbers."""
     parents, used = {}, {}
     for file in Path("/proc").glob("[0-9]*/stat"):
         with suppress(OSError):
@@ -83,70 +97,87 @@ def _cpu_of_all() -> float:
     ours = {os.getpid()}
     while more := {child for child, parent in parents.items() if parent in ours} - ours:
         ours |= more
-    return sum(used[one] for one in ours) / os.sysconf("SC_CLK_TCK")
+    return {one: used[one] / os.sysconf("SC_CLK_TCK") for one in ours}
+
+
+def _cpu_since(before: dict[int, float]) -> dict[int, float]:
+    return {one: seconds - before.get(one, 0.0) for one, seconds in _cpu_of_each().items()}
 
 
 def _ask(actor: Any, function: Callable[..., object], *arguments: object) -> Any:
     return actor.__ray_call__.remote(function, *arguments)
 
 
-def _in_one_table(explorer: Explorer) -> tuple[Outcome, Run]:
+def _in_one_table(explorer: Explorer, threads: int) -> tuple[Outcome, Run]:
     began = time.process_time()
-    with NativeSearch(explorer, Limits()) as search:
+    with NativeSearch(explorer, Limits(threads)) as search:
         outcome = search.run()
     seconds = time.process_time() - began
-    return outcome, Run(0, seconds, seconds, 0.0, outcome.seconds, 0, 0)
+    return outcome, Run(0, threads, seconds, seconds, 0.0, outcome.seconds, 0, 0)
 
 
-def _on_ray(explorer: Explorer, team: RayTeam) -> tuple[Outcome, Run]:
+def _on_ray(explorer: Explorer, workers: int, threads: int) -> tuple[Outcome, Run]:
     import ray
 
-    def used() -> list[float]:
-        return list(ray.get([_ask(actor, lambda _: time.process_time()) for actor in team.actors]))
-
-    with PartedSearch(explorer, Limits(max_depth=1), Spread(team)) as search:
-        search.run()  # the workers have started and loaded the model
-    before, of_all, own = used(), _cpu_of_all(), time.process_time()
-    with PartedSearch(explorer, Limits(), Spread(team)) as search:
-        outcome = search.run()
-    each = [after - one for after, one in zip(used(), before, strict=True)]
-    seconds, sent = sum(each) + time.process_time() - own, search.traffic
-    of_ray = max(_cpu_of_all() - of_all - seconds, 0.0)
-    return outcome, Run(len(each), seconds, max(each), of_ray, outcome.seconds, sent.batches, sent.bytes)
+    with RayTeam(workers, threads) as team:
+        with PartedSearch(explorer, Limits(max_depth=3), Spread(team)) as search:
+            search.run()  # the workers have started, and loaded all that they need
+        numbers = [_ask(actor, lambda _: os.getpid()) for actor in team.actors]
+        ray.get(numbers)
+        before = _cpu_of_each()
+        with PartedSearch(explorer, Limits(), Spread(team)) as search:
+            outcome = search.run()
+        ray.get([actor.is_there.remote() for actor in team.actors])  # they have given their memory back
+        used = _cpu_since(before)
+        each = [used.pop(number) for number in ray.get(numbers)]
+    seconds, sent = sum(each) + used.pop(os.getpid()), search.traffic
+    run = Run(workers, threads, seconds, max(each), sum(used.values()), outcome.seconds, sent.batches, sent.bytes)
+    return outcome, run
 
 
 def _costs(sender: Any, receiver: Any) -> Costs:
     import ray
 
-    def handed(size: int, rounds: int, each: int) -> tuple[float, float]:
-        """CPU for a batch: of all, and of this process."""
-        began, own = _cpu_of_all(), time.process_time()
-        for _ in range(rounds):
-            make = sender.__ray_call__.options(num_returns=each)
-            batches = make.remote(lambda _: tuple(bytes(bytearray(size)) for _ in range(each)))
-            ray.get(_ask(receiver, lambda _, *got: len(got), *batches))
-        own = time.process_time() - own
-        return (_cpu_of_all() - began) / rounds / each, own / rounds / each
+    def spent(act: Callable[[], object], times: int) -> tuple[float, float]:
+        """CPU for each time: of all, and of this process."""
+        act()
+        before = _cpu_of_each()
+        for _ in range(times):
+            act()
+        used = _cpu_since(before)
+        return sum(used.values()) / times, used[os.getpid()] / times
 
-    handed(LARGE, 2, 4)
-    (small, of_leader), (large, _) = handed(SMALL, 15, 100), handed(LARGE, 20, 4)
+    def hand(size: int, count: int) -> None:
+        """Each batch is written whole, and each of its cache lines is read."""
+        make = sender.__ray_call__.options(num_returns=count)
+        batches = make.remote(lambda _: tuple(numpy.full(size, 1, numpy.uint8) for _ in range(count)))
+        ray.get(_ask(receiver, lambda _, *got: [int(one[::64].max()) for one in got], *batches))
+
+    small, of_leader = (seconds / 100 for seconds in spent(partial(hand, SMALL, 100), 15))
+    large = spent(partial(hand, LARGE, 4), 40)[0] / 4
+    call = spent(lambda: ray.get(receiver.is_there.remote()), 500)[0]
     byte = (large - small) / (LARGE - SMALL)
-    return Costs(byte, small - SMALL * byte, of_leader)
+    return Costs(byte, small - SMALL * byte, of_leader, call)
 
 
-def _searched(name: str, teams: Sequence[RayTeam], runs: int) -> Searched:
+def _searched(name: str, runs: int) -> Searched:
     task = MODELS[name]
     protocol, _ = load(ROOT / task.spec)
     model = models_of(protocol, check_from(task.within, protocol, "row"), Options())[0]
     explorer = compiled(in_parts(emit(model, reductions_of(model, frozenset(task.reductions)))))
-    searches = [partial(_in_one_table, explorer), *(partial(_on_ray, explorer, team) for team in teams)]
+    cores = os.cpu_count() or 1
+    teams = dict.fromkeys([(0, 1), *((workers, 1) for workers in WORKERS), (0, cores), (1, cores)])
+    searches = [
+        partial(_on_ray, explorer, workers, threads) if workers else partial(_in_one_table, explorer, threads)
+        for workers, threads in teams
+    ]
     measured = in_turns([(search, runs) for search in searches])
     first = measured[0][0][0]
     if any((outcome.levels, outcome.steps) != (first.levels, first.steps) for some in measured for outcome, _ in some):
         raise SystemExit(f"{name}: the searches do not come to the same counts")
-    plain, *on_ray = (_median([run for _, run in some]) for some in measured)
-    shape = Shape(first.levels, first.steps, 8 * explorer.emitted.layout.words, on_ray[0].seconds)
-    return Searched(name, plain.seconds, shape, on_ray)
+    medians = [_median([run for _, run in some]) for some in measured]
+    shape = Shape(first.levels, first.steps, 8 * explorer.emitted.layout.words, medians[1].in_all)
+    return Searched(name, shape, medians)
 
 
 def _median(runs: list[Run]) -> Run:
@@ -155,26 +186,28 @@ def _median(runs: list[Run]) -> Run:
 
 
 def measure(runs: int) -> Results:
-    with connected(LOCAL, sum(WORKERS)), ExitStack() as stack:  # cores in name: all teams are there at once
-        teams = [stack.enter_context(RayTeam(workers, 1)) for workers in WORKERS]
-        searched = [_searched(name, teams, runs) for name in NAMES]
-        return Results(machine(), runs, _costs(*teams[1].actors), searched)
+    with connected(LOCAL):
+        searched = [_searched(name, runs) for name in NAMES]
+        with RayTeam(2, 1) as team:
+            return Results(machine(), runs, _costs(*team.actors), searched)
 
 
 def _measured(of: Results) -> str:
     titles = (
-        *("model", "workers", "CPU s", "by the model", "busiest worker", "Ray's own", "wall s"),
+        *("model", "workers", "threads", "wall s", "CPU s", "of it Ray's own", "busiest worker", "CPU by the model"),
         *("MiB sent", "by the model", "KiB a batch"),
     )
     rows = []
     for one in of.searched:
-        rows.append((one.name, "-", f"{one.in_one_table:.1f}", *"-------"))
         for run in one.runs:
-            copies = sum(one.shape.levels) * one.shape.state_bytes if run.workers > 1 else 0
-            seconds = (run.seconds, cpu(one.shape, of.costs, run.workers), run.busiest, run.of_ray, run.wall)
-            sent = (run.bytes / 2**20, (moved(one.shape, run.workers) - copies) / 2**20)
-            size = f"{run.bytes / run.batches / 2**10:,.0f}" if run.batches else "-"
-            rows.append(("", str(run.workers), *(f"{s:.1f}" for s in seconds), *(f"{s:,.0f}" for s in sent), size))
+            seconds = [run.wall, run.in_all, *((run.of_ray, run.busiest) if run.workers else ())]
+            cells = [str(run.workers or "-"), str(run.threads), *(f"{s:.1f}" for s in seconds)]
+            if run.workers > 1:
+                copies = sum(one.shape.levels) * one.shape.state_bytes
+                sent = (run.bytes / 2**20, (moved(one.shape, run.workers) - copies) / 2**20)
+                cells.append(f"{cpu(one.shape, of.costs, run.workers):.1f}")
+                cells += (f"{amount:,.0f}" for amount in (*sent, run.bytes / run.batches / 2**10))
+            rows.append((one.name if run is one.runs[0] else "", *cells, *"-" * (len(titles) - 1 - len(cells))))
     return markdown_table(titles, rows)
 
 
@@ -192,7 +225,7 @@ def _promised(of: Results) -> str:
 def shown(of: Results) -> str:
     costs = (
         f"To hand a batch on costs {of.costs.batch * 1e3:.2f} ms of CPU, of which {of.costs.batch_of_leader * 1e3:.2f} "
-        f"are the leader's, and {of.costs.byte * 1e9:.2f} ns a byte."
+        f"are the leader's, and {of.costs.byte * 1e9:.2f} ns a byte. A call costs {of.costs.call * 1e3:.2f} ms."
     )
     promised = f"Not measured, but computed: {STATES:,.0f} states on machines of {CORES} cores."
     runs = "One run each" if of.runs == 1 else f"Medians of {of.runs} runs"
@@ -203,21 +236,20 @@ def headline(of: Results) -> str:
     rows = [
         (
             one.name,
-            f"{one.runs[0].seconds / one.in_one_table:.2f}",
-            f"{(one.runs[0].seconds + one.runs[0].of_ray) / one.in_one_table:.2f}",
-            f"{one.runs[1].seconds / one.runs[0].seconds:.2f}",
-            f"{one.runs[1].busiest / one.runs[0].busiest:.2f}",
+            *(f"{worker.in_all / table.in_all:.2f}" for worker, table in (one.pairs[0], one.pairs[-1])),
+            f"{one.by(2).in_all / one.by(1).in_all:.2f}",
+            f"{one.by(2).wall / one.by(1).wall:.2f}",
         )
         for one in of.searched
     ]
-    titles = ("CPU", "one worker against one table", "with Ray's own", "two against one", "the busier of two")
+    titles = ("model", "one worker against one table", "both on all cores", "two against one", "their wall time")
     return f"{of.machine}.\n\n" + markdown_table(titles, rows)
 
 
 def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = print) -> int:
     """Measures or reads, and prints the tables."""
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--runs", type=int, default=3, metavar="N", help="of each search")
+    parser.add_argument("--runs", type=int, default=1, metavar="N", help="of each search")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="measure nothing: show what was saved")
     parser.add_argument("--document", action="store_true", help="put the tables into bench/results and docs")
@@ -228,7 +260,7 @@ def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = p
     if given.document:
         document(COMMAND, shown(results), headline(results))
     tell(shown(results))
-    return int(any(one.runs[0].seconds > GOAL * one.in_one_table for one in results.searched))
+    return int(any(worker.in_all > GOAL * table.in_all for one in results.searched for worker, table in one.pairs))
 
 
 def results_from(text: str) -> Results:

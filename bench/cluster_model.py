@@ -17,11 +17,12 @@ BARRIER = 0.05
 
 class Costs(msgspec.Struct, frozen=True):
     """Seconds of CPU for handing something from one worker to another: for each byte and for each batch, of all
-    processes together; and what of the latter is the leader's."""
+    processes together; what of the latter is the leader's; and for a call of a worker that hands on nothing."""
 
     byte: float
     batch: float
     batch_of_leader: float
+    call: float
 
 
 class Shape(msgspec.Struct, frozen=True):
@@ -38,18 +39,21 @@ def moved(of: Shape, workers: int) -> float:
     return (of.steps * (1 - 1 / workers) + (sum(of.levels) if workers > 1 else 0)) * of.state_bytes
 
 
-def _batches(workers: int, seconds: float, sent: float) -> float:
-    """Of a level that takes so long and sends so much: its rounds, two more at its end, and its copies."""
+def _handed(workers: int, seconds: float, sent: float) -> tuple[int, int]:
+    """The batches and the calls of a level that takes so long and sends so much. After its rounds each worker is called
+    for an empty one, for the end, to give its new states, and to keep those of another."""
+    if workers == 1:
+        return 0, 0  # its calls are in what was measured of it
     rounds = max(seconds / max(ROUND_SECONDS, workers**2 / BATCHES_A_SECOND), sent / workers**2 / BATCH_BYTES)
-    return (math.ceil(rounds) + 2) * workers**2
+    return (math.ceil(rounds) * (workers - 1) + 1) * workers, (math.ceil(rounds) + 4) * workers
 
 
 def cpu(of: Shape, costs: Costs, workers: int) -> float:
     """Of so many workers with one thread each."""
     shares = [size / sum(of.levels) for size in of.levels]
     sent = moved(of, workers)
-    batches = sum(_batches(workers, share * of.seconds / workers, share * sent) for share in shares)
-    return of.seconds + sent * costs.byte + batches * costs.batch
+    levels = [_handed(workers, share * of.seconds / workers, share * sent) for share in shares]
+    return of.seconds + sent * costs.byte + sum(batches * costs.batch + calls * costs.call for batches, calls in levels)
 
 
 def wall(of: Shape, costs: Costs, machines: int, states: float) -> tuple[float, str]:
@@ -59,11 +63,11 @@ def wall(of: Shape, costs: Costs, machines: int, states: float) -> tuple[float, 
         share = size / sum(of.levels) * states / sum(of.levels)
         sent = share * moved(of, machines)
         own = (share * of.seconds / CORES + sent * costs.byte) / machines  # one thread of a worker handles its batches
-        batches = _batches(machines, own, sent)
+        batches, calls = _handed(machines, own, sent)
         needs = {
             "cores": own + batches * (costs.batch - costs.batch_of_leader) / machines,
             "network": sent / machines / LINK,
-            "leader": batches * costs.batch_of_leader,
+            "leader": batches * costs.batch_of_leader + calls * costs.call,
         }
         slowest = max(needs, key=lambda name: needs[name])
         spent[slowest] += needs[slowest] + BARRIER

@@ -95,7 +95,8 @@ def shown(of: Results) -> str:
         )
         for row in of.rows
     ]
-    return f"Medians of {of.runs} runs. {of.machine}.\n\n" + markdown_table(titles, rows)
+    runs = "One run each" if of.runs == 1 else f"Medians of {of.runs} runs"
+    return f"{runs}. {of.machine}.\n\n" + markdown_table(titles, rows)
 
 
 def headline(of: Results) -> str:
@@ -117,7 +118,7 @@ def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = p
     """Measures or reads, and prints the table."""
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--folder", type=Path, default=Path(tempfile.gettempdir()), help="where the states go")
-    parser.add_argument("--runs", type=int, default=3, metavar="N", help="of each search")
+    parser.add_argument("--runs", type=int, default=1, metavar="N", help="of each search")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the figures as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="measure nothing: show what was saved")
     parser.add_argument("--document", action="store_true", help="put the tables into bench/results and docs")

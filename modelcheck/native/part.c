@@ -16,6 +16,7 @@
 #define PIECE (16 * BUFFERED)                                        /* that are read at a time */
 #define AHEAD 16                                                     /* whose slots are fetched before their turn */
 #define LEAST_SLOTS 8
+#define HUGE_PAGE (UINT64_C(1) << 21)
 
 struct table {
     uint64_t *slots;
@@ -182,15 +183,24 @@ static void bucket_spill(struct part *p, struct bucket *b)
     b->on_disk = 1;
 }
 
+/* For a table of so many states. Memory that nobody else wants is cheaper than growing often, and than small pages. */
+static uint64_t slots_for(const struct part *p, uint64_t count)
+{
+    const uint64_t spare = p->room / 8 / BUCKETS, bytes = 3 * count * STATE_BYTES;
+    if (count * STATE_BYTES >= spare)
+        return 2 * count + LEAST_SLOTS;
+    if (bytes < HUGE_PAGE / 2 || spare < HUGE_PAGE)
+        return 3 * count + LEAST_SLOTS;
+    return (bytes / HUGE_PAGE + 1) * HUGE_PAGE / STATE_BYTES;
+}
+
 /* Makes room in a bucket's table for so many more states, or does without it from now on. */
 static void bucket_reserve(struct part *p, struct bucket *b, uint64_t more)
 {
     const struct table old = b->table;
     if (b->on_disk || old.count + more <= table_limit(old.size))
         return;
-    /* Memory that nobody else wants is cheaper than growing often. */
-    const uint64_t count = old.count + more, ample = count * STATE_BYTES * BUCKETS < p->room / 8;
-    struct table t = {.size = (ample ? 3 * count : 2 * count) + LEAST_SLOTS};
+    struct table t = {.size = slots_for(p, old.count + more)};
     if (!(t.slots = memory_take(p, t.size * STATE_BYTES, p->room))) {
         bucket_spill(p, b);
         return;

@@ -9,16 +9,23 @@ import errno
 import os
 import tempfile
 from contextlib import ExitStack
-from ctypes import POINTER, byref, c_char_p, c_double, c_int, c_uint32, c_uint64, c_void_p
+from ctypes import POINTER, byref, c_double, c_int, c_uint32, c_uint64, c_void_p
 from dataclasses import dataclass, replace
 from pathlib import Path
 from threading import Lock
-from typing import Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from oneleader.modelcheck.native.build import build
 from oneleader.modelcheck.native.emit import Emitted
 from oneleader.modelcheck.native.engine import TooLarge, Words, load
 from oneleader.modelcheck.native.source import source
+
+if TYPE_CHECKING:
+    from numpy import uint8
+    from numpy.typing import NDArray
+
+Packed: TypeAlias = "bytes | NDArray[uint8]"
+"""States, one after another. Ray copies an array once, into its object store, and bytes once more on their way out."""
 
 BUCKETS = 64
 _Counts = c_uint64 * BUCKETS
@@ -65,11 +72,11 @@ def _library(text: str) -> ctypes.CDLL:
         "cancel": [],
         "load": [],
         "initial": [],
-        "restore": [c_char_p, c_uint64],
-        "take": [c_char_p, c_uint64],
+        "restore": [c_void_p, c_uint64],
+        "take": [c_void_p, c_uint64],
         "level": [words, words],
         "expand": [c_double, c_uint64],
-        "outbox": [c_uint32, c_char_p],
+        "outbox": [c_uint32, c_void_p],
         "settle": [c_int],
         "before": [words, words],
         "figures": [POINTER(_Figures), words, words],
@@ -87,11 +94,22 @@ def _done(error: int) -> None:
         raise OSError(error, os.strerror(error))
 
 
+def _room_for(length: int) -> NDArray[uint8]:
+    import numpy  # it takes its time, and most commands do without
+
+    return numpy.empty(length, numpy.uint8)
+
+
+def _start(states: Packed) -> bytes | int:
+    """What C takes for a pointer."""
+    return states if isinstance(states, bytes) else states.ctypes.data
+
+
 class Part:
     """The states of one of so many parts, level by level. To be closed. What it does may raise OSError and MemoryError;
     to make one, also NoCompiler and CompilerFailed."""
 
-    def __init__(self, text: str, number: int, parts: int, threads: int, folder: Path | None) -> None:
+    def __init__(self, text: str, number: int, parts: int, threads: int, folder: Path) -> None:
         self._core = _library(text)
         sizes = (c_uint32 * 4)()
         self._core.search_sizes(sizes)
@@ -142,25 +160,27 @@ class Part:
 
     # A level that was made before ------------------------------------------------------------------------------------
 
-    def restore(self, states: bytes) -> None:
+    def restore(self, states: Packed) -> None:
         """Adds those of the states that are its own to the next level; they are known to be new."""
-        _done(self._core.part_restore(self._part, states, len(states) // self.state_bytes))
+        _done(self._core.part_restore(self._part, _start(states), len(states) // self.state_bytes))
 
     def restored(self) -> int:
         """Ends that level, and says how many states it has."""
         return self._end_level()
 
-    def read(self, level: int, first: int, count: int) -> bytes:
+    def read(self, level: int, first: int, count: int) -> Packed:
         """So many states of a level, or as many as there are, for `restore`."""
-        pieces = []
+        there = max(sum(self._ends[level + 1]) - sum(self._ends[level]) - first, 0)
+        states, at = _room_for(min(count, there) * self.state_bytes), 0
         for log, begin, end in zip(self._files[::2], self._ends[level], self._ends[level + 1], strict=True):
             skipped = min(first, end - begin)
             taken = min(count, end - begin - skipped)
             first, count = first - skipped, count - taken
-            if taken:
-                pieces.append(os.pread(log, taken * self.state_bytes, (begin + skipped) * self.state_bytes))
-                _done(0 if len(pieces[-1]) == taken * self.state_bytes else errno.EIO)
-        return b"".join(pieces)
+            piece = states[at : at + taken * self.state_bytes].data
+            if piece and os.preadv(log, [piece], (begin + skipped) * self.state_bytes) != len(piece):
+                _done(errno.EIO)
+            at += len(piece)
+        return states
 
     # The next level --------------------------------------------------------------------------------------------------
 
@@ -178,12 +198,12 @@ class Part:
     def _at(self, level: int) -> None:
         self._core.part_level(self._part, _Counts(*self._ends[level]), _Counts(*self._ends[level + 1]))
 
-    def take(self, batch: bytes) -> None:
+    def take(self, batch: Packed) -> None:
         """What another part has found for this one."""
         self._begin()
-        _done(self._core.part_take(self._part, batch, len(batch) // self.state_bytes))
+        _done(self._core.part_take(self._part, _start(batch), len(batch) // self.state_bytes))
 
-    def expand(self, seconds: float, batch_bytes: int) -> list[bytes]:
+    def expand(self, seconds: float, batch_bytes: int) -> list[Packed]:
         """Goes on with the last level for about so long, or until about so much is there for the other parts: that is
         given for each part."""
         self._begin()
@@ -191,10 +211,12 @@ class Part:
         _done(self._core.part_settle(self._part, 0))
         return [self._outbox(number) for number in range(self._options.parts)]
 
-    def _outbox(self, number: int) -> bytes:
-        out = ctypes.create_string_buffer(self._core.part_outbox(self._part, number, None))
-        self._core.part_outbox(self._part, number, out)
-        return out.raw
+    def _outbox(self, number: int) -> Packed:
+        if not (length := self._core.part_outbox(self._part, number, None)):
+            return b""
+        out = _room_for(length)
+        self._core.part_outbox(self._part, number, _start(out))
+        return out
 
     def finish(self) -> None:
         """All parts have expanded the last level, and this one has taken all that they had for it."""

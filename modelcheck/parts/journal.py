@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from oneleader.modelcheck.native.kept import NotKept
+from oneleader.modelcheck.native.part import Packed
 
 HEADER = json.dumps({"format": "oneleader-levels", "version": 1}).encode() + b"\n"
 NOTE = 0
@@ -48,7 +49,7 @@ class Journal:
         self._records: list[Piece] = []
 
     @staticmethod
-    def unnamed(folder: Path | None) -> Journal:
+    def unnamed(folder: Path) -> Journal:
         return Journal(tempfile.TemporaryFile(buffering=0, dir=folder), "a worker's copy of another one's states")
 
     @staticmethod
@@ -103,13 +104,14 @@ class Journal:
         """Raises NotKept."""
         return next((self.read(record) for record in reversed(self._records) if record.parts == NOTE), None)
 
-    def _write(self, at: int, data: bytes) -> None:
+    def _write(self, at: int, data: bytes | memoryview) -> None:
         left = memoryview(data)
         while left:
             written = os.pwrite(self._file.fileno(), left, at)
             left, at = left[written:], at + written
 
-    def add(self, level: int, part: int, parts: int, data: bytes) -> None:
+    def add(self, level: int, part: int, parts: int, content: Packed) -> None:
+        data = content if isinstance(content, bytes) else content.data
         record = Piece(level, part, parts, len(data), self._end)
         head = _RECORD.pack(*astuple(record)[:4])
         self._write(record.at, head)

@@ -10,20 +10,25 @@ from importlib import import_module
 from itertools import cycle, islice
 from typing import Any, Self
 
-from oneleader.modelcheck.parts.ray_cluster import Machine, machines, on
+from oneleader.modelcheck.parts.ray_cluster import Machine, NoCluster, machines, on
 from oneleader.modelcheck.parts.team import TICK, Lost, Place, Promise
 from oneleader.modelcheck.parts.worker import Worker
+
+MOST_A_CORE = 8
+"""Workers. Each is a process of 100 MB or more, beyond any limit of the search."""
 
 
 class RayTeam:
     """So many workers, or one on each machine of the cluster that Ray is connected to; each with so many threads, or
-    with its share of its machine's cores. To be closed."""
+    with its share of its machine's cores. To be closed. Raises NoCluster."""
 
     def __init__(self, workers: int | None = None, threads: int | None = None) -> None:
         self._ray = import_module("ray")  # this module is imported where there is no Ray, too
         there = machines()
+        if workers is not None and workers > (most := MOST_A_CORE * sum(machine.cores for machine in there)):
+            raise NoCluster(f"this cluster has cores for {most} workers at most: ask for fewer with --workers")
         chosen = list(islice(cycle(there), workers or len(there)))
-        self._actor, self._threads = self._ray.remote(Worker), threads
+        self._actor, self._threads = self._ray.remote(enable_task_events=False)(Worker), threads
         self._cores = {machine.name: machine.cores // sharers for machine, sharers in Counter(chosen).items()}
         """What each worker of a machine may ask Ray for."""
         self.places = [self._place(machine, chosen.count(machine)) for machine in chosen]
@@ -68,7 +73,7 @@ class RayTeam:
 
     def replace_lost(self, tick: Callable[[], None]) -> set[int]:
         lost = set()
-        for worker, answer in enumerate([actor.is_there.remote() for actor in self.actors]):
+        for worker, answer in enumerate([self.call(to, "is_there")[0] for to in range(len(self.actors))]):
             try:
                 self.results([answer], tick)
             except Lost:

@@ -35,7 +35,7 @@ LOSSES = 5
 
 @dataclass(frozen=True)
 class Spread:
-    """Who searches, and in which folder their files are; without one, with the temporary files."""
+    """Who searches, and in which folder their files are; without one, each worker chooses."""
 
     team: Team
     folder: Path | None = None

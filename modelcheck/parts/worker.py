@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from oneleader.modelcheck.native.engine import Words
-from oneleader.modelcheck.native.part import Figures, Part
+from oneleader.modelcheck.native.part import Figures, Packed, Part
 from oneleader.modelcheck.parts.journal import Journal, Piece
-from oneleader.modelcheck.search.memory import free_memory
+from oneleader.modelcheck.search.memory import free_memory, is_in_memory
 
 BATCH_BYTES = 16 << 20
 """What a worker makes for each other one in a round, at most."""
@@ -17,12 +19,13 @@ BATCHES_HELD = 8
 ROUND_SECONDS = 0.25
 BATCHES_A_SECOND = 2000
 """Of all workers together: each passes through the hands of the one who leads them."""
+FOR_LARGE_FILES = Path("/var/tmp")
 
 
 @dataclass(frozen=True)
 class Task:
     """`text` is the model in C. `memory_bytes`, or else what is free, is for all `sharers` of the worker's machine
-    together. Without a folder, it takes the one for temporary files."""
+    together. Without a folder, it takes `temporary_folder`."""
 
     text: str
     number: int
@@ -39,6 +42,13 @@ class Round:
 
     figures: Figures
     sent: tuple[int, ...] = ()
+
+
+def temporary_folder() -> Path:
+    """The one for temporary files; where those take memory, the one for large ones, if that is any better."""
+    usual = Path(tempfile.gettempdir())
+    is_better = is_in_memory(usual) and os.access(FOR_LARGE_FILES, os.W_OK) and not is_in_memory(FOR_LARGE_FILES)
+    return FOR_LARGE_FILES if is_better else usual
 
 
 class Worker:
@@ -59,7 +69,8 @@ class Worker:
         self.close()
         if task.folder is not None and not task.folder.is_dir():
             raise NotADirectoryError(0, f"a worker's machine has no folder {task.folder}")
-        self._part = Part(task.text, task.number, task.parts, task.threads, task.folder)
+        self._folder = task.folder or temporary_folder()
+        self._part = Part(task.text, task.number, task.parts, task.threads, self._folder)
         self.back_to(0, task)
         return min(self._batch_bytes, BATCH_BYTES) // self._part.state_bytes + 1
 
@@ -87,7 +98,7 @@ class Worker:
         for copy in self._copies.values():
             copy.back_to(levels)
 
-    def step(self, *batches: bytes) -> tuple[Round | bytes, ...]:
+    def step(self, *batches: Packed) -> tuple[Round | Packed, ...]:
         """Takes what others had for it, and goes on with the level. Gives a Round, and then its batch for each."""
         for batch in batches:
             self.part.take(batch)
@@ -95,7 +106,7 @@ class Worker:
         made = self.part.expand(seconds, self._batch_bytes)
         return Round(self._figures(), tuple(map(len, made))), *made
 
-    def finish(self, *batches: bytes) -> Round:
+    def finish(self, *batches: Packed) -> Round:
         """Takes the last that others had for it, and ends the level."""
         for batch in batches:
             self.part.take(batch)
@@ -109,10 +120,10 @@ class Worker:
     def before(self, level: int, state: Words) -> Words | None:
         return self.part.before(level, state)
 
-    def read(self, level: int, first: int, count: int) -> bytes:
+    def read(self, level: int, first: int, count: int) -> Packed:
         return self.part.read(level, first, count)
 
-    def restore(self, states: bytes) -> None:
+    def restore(self, states: Packed) -> None:
         self.part.restore(states)
 
     def restored(self) -> int:
@@ -120,9 +131,9 @@ class Worker:
 
     # Copies of other workers' parts ----------------------------------------------------------------------------------
 
-    def keep(self, of: int, level: int, states: bytes) -> None:
+    def keep(self, of: int, level: int, states: Packed) -> None:
         if of not in self._copies:
-            self._copies[of] = Journal.unnamed(self._task.folder)
+            self._copies[of] = Journal.unnamed(self._folder)
         self._copies[of].add(level, of, self._task.parts, states)
 
     def pieces(self, of: int) -> list[Piece]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import signal
@@ -10,17 +11,17 @@ import socket
 import subprocess
 import sys
 import tempfile
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from oneleader.modelcheck.parts.ray_cluster import kept_on_this_machine
 from tests.compiler import needs_compiler
 from tests.e2e.test_check import BAD_INPUT, HOLDS, LARGE, RAFT, UNKNOWN, VIOLATED, command, environment, run
 from tests.e2e.test_disk import unmeasured
 from tests.modelcheck.parts.clusters import cluster_of, needs_ray
-from tests.paths import ROOT
+from tests.paths import PYTHONPATH, ROOT
 
 
 @pytest.mark.parametrize(
@@ -37,9 +38,9 @@ def test_what_cannot_be_is_refused(options: tuple[str, ...], said: str) -> None:
     assert said in done.stderr
 
 
-@pytest.mark.skipif(find_spec("ray") is not None, reason="Ray is installed")
-def test_without_ray_it_says_how_to_get_it() -> None:
-    done = run(RAFT, "--on", "local")
+def test_without_ray_it_says_how_to_get_it(tmp_path: Path) -> None:
+    (tmp_path / "sitecustomize.py").write_text("import sys\nsys.modules['ray'] = None\n", encoding="utf-8")
+    done = run(RAFT, "--on", "local", PYTHONPATH=f"{tmp_path}{os.pathsep}{PYTHONPATH}")
     assert done.returncode == BAD_INPUT
     assert "--on: Ray is not installed: pip install '.[cluster]'" in done.stderr
 
@@ -56,11 +57,34 @@ def test_a_cluster_that_is_not_there() -> None:
 
 @pytest.mark.slow
 @needs_ray
+def test_this_machine_is_part_of_no_cluster(tmp_path: Path) -> None:
+    with kept_on_this_machine():
+        done = run(RAFT, "--on", "auto", RAY_TMPDIR=str(tmp_path), RAY_ADDRESS="")
+    assert done.returncode == BAD_INPUT
+    assert "auto cannot be reached" in done.stderr
+
+
+@pytest.mark.slow
+@needs_ray
+@needs_compiler
+def test_a_local_cluster_gives_the_same_verdict() -> None:
+    done = run("vote_forgotten", "--on", "local", "--json")
+    assert done.returncode == VIOLATED, done.stderr
+    assert "2 workers of Ray on 1 machine" in done.stdout
+    assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)
+
+
+@pytest.mark.slow
+@needs_ray
 @needs_compiler
 @pytest.mark.filterwarnings("ignore")
-def test_a_client_gets_the_same_verdict() -> None:
-    with cluster_of(2, for_clients=True) as (_, address):
-        done = run("vote_forgotten", "--on", address, "--json")
+@pytest.mark.parametrize("is_client", [True, False])
+def test_a_cluster_that_is_there_gives_the_same_verdict(tmp_path: Path, is_client: bool) -> None:
+    with cluster_of(2, for_clients=is_client) as (_, address):
+        asked = ("vote_forgotten", "--on", address if is_client else "auto", "--resume", str(tmp_path), "--json")
+        assert run(*asked, "--depth", "5").returncode == UNKNOWN
+        done = run(*asked)
+    assert "it went on from depth 5" in done.stdout
     assert done.returncode == VIOLATED, done.stderr
     assert "2 workers of Ray on 2 machines" in done.stdout
     assert unmeasured(done.stdout) == unmeasured(run("vote_forgotten", "--json").stdout)

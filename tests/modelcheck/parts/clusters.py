@@ -31,6 +31,8 @@ def cluster_of(nodes: int, for_clients: bool = False) -> Iterator[tuple[Any, str
         cluster = Cluster()
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("RAY_TMPDIR", folder)  # for its logs, and for its address, which others would find
+            # Ray's server forks for each client while gRPC runs; with gRPC's own handlers the child may not come up.
+            patch.setenv("GRPC_ENABLE_FORK_SUPPORT", "0")
             try:
                 cluster.add_node(**head)
                 for _ in range(nodes):

@@ -12,7 +12,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.engine import Explorer
-from oneleader.modelcheck.parts.ray_cluster import connected, machines
+from oneleader.modelcheck.parts.ray_cluster import NoCluster, connected, machines
 from oneleader.modelcheck.parts.ray_sweeps import pool_on
 from oneleader.modelcheck.parts.ray_team import RayTeam
 from oneleader.modelcheck.parts.search import PartedSearch, Spread
@@ -61,6 +61,10 @@ class TestSearch:
             yield team
 
     def test_all_is_the_same(self, team: Any, holding: Explorer, violated: Explorer, tmp_path: Path) -> None:
+        kept = tmp_path / "kept"
+        kept.mkdir()
+        by_team(holding, Limits(max_depth=9), team, kept)
+        assert by_team(holding, Limits(), team, kept)[0] == in_one_table(holding, Limits())
         for explorer, limits in ((holding, Limits()), (violated, Limits()), (holding, Limits(memory_bytes=50_000))):
             found, remarks = by_team(explorer, limits, team)
             assert found == in_one_table(explorer, limits)
@@ -68,6 +72,10 @@ class TestSearch:
         with PartedSearch(holding, Limits(), Spread(team, tmp_path / "none")) as search:
             assert search.run().status is Status.DISK
             assert "has no folder" in search.remarks[0]
+
+    def test_too_many_workers_are_refused(self, cluster: Any) -> None:
+        with pytest.raises(NoCluster, match="24 workers at most"):
+            RayTeam(25)
 
     def test_workers_are_killed(self, team: Any, holding: Explorer, capsys: pytest.CaptureFixture[str]) -> None:
         before_call(team, "step", 32, lambda: kill(team, 0))

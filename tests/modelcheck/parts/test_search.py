@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import resource
+import tempfile
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -10,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.native.engine import Explorer
+from oneleader.modelcheck.parts import worker
 from oneleader.modelcheck.parts.search import PartedSearch, Spread
 from oneleader.modelcheck.parts.team import Here
 from oneleader.modelcheck.search.outcome import Limits, Status
@@ -74,6 +76,21 @@ def test_all_files_are_closed(holding: Explorer, tmp_path: Path) -> None:
         search.run()
         assert _open_in(tmp_path) > 0
     assert _open_in(tmp_path) == 0
+
+
+@pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="asks Linux for what is open")
+@pytest.mark.parametrize(("in_memory", "taken"), [("", "usual"), ("usual", "large"), ("usual large", "usual")])
+def test_files_keep_out_of_memory_where_they_can(
+    holding: Explorer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, in_memory: str, taken: str
+) -> None:
+    for name in ("usual", "large"):
+        (tmp_path / name).mkdir()
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "usual"))
+    monkeypatch.setattr(worker, "FOR_LARGE_FILES", tmp_path / "large")
+    monkeypatch.setattr(worker, "is_in_memory", lambda folder: folder.name in in_memory)
+    with Here(1, 2) as team, PartedSearch(holding, Limits(max_depth=2), Spread(team)) as search:
+        search.run()
+        assert [folder.name for folder in tmp_path.iterdir() if _open_in(folder)] == [taken]
 
 
 def _open_in(folder: Path) -> int:
