@@ -16,6 +16,7 @@ from oneleader.commands.console import fail, printing, problems_told, read, save
 from oneleader.commands.formats import CHART
 from oneleader.commands.options.checking import BmcOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.proof.bounded.report import Instance, report, to_json
 from oneleader.modelcheck.proof.bounded.search import Ended, EnginesDisagree, Limits, Told, search
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
@@ -44,6 +45,11 @@ def run(request: BmcOptions) -> None:
     except NoSolver as problem:
         print(f"oneleader: {problem}", file=sys.stderr)
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
+    with resumed(request.resume, "bmc", protocol.source.sha256):
+        _look(settings, request)
+
+
+def _look(settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions) -> None:
     began = time.monotonic()
     found: list[Instance] = []
     for setting, looked_for in settings:

@@ -11,6 +11,7 @@ import shutil
 import sys
 import time
 from dataclasses import replace
+from functools import cache
 
 from click.exceptions import Exit
 from rich.console import Console
@@ -20,6 +21,7 @@ from oneleader.commands.console import fail, printing, problems_told, read, tell
 from oneleader.commands.generate import emit
 from oneleader.commands.options.nodes import CompareOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.commands.simulated_options import durations_of_timers
 from oneleader.commands.spreading import cluster_told
 from oneleader.comparison.as_csv import comparison_to_csv
@@ -27,7 +29,8 @@ from oneleader.comparison.as_json import comparison_to_json
 from oneleader.comparison.as_table import table
 from oneleader.comparison.result import Assumptions, Comparison, OfSize, Proved
 from oneleader.comparison.sizes import Told, of_size, sizes_of
-from oneleader.comparison.trials import Plan, measured, tasks
+from oneleader.comparison.trials import Measured, Plan, measured, tasks
+from oneleader.modelcheck.resuming.pieces import is_keeping
 from oneleader.modelcheck.search.checks import Options, model_of
 from oneleader.modelcheck.search.engines import NoEngine
 from oneleader.modelcheck.search.memory import free_memory
@@ -61,8 +64,13 @@ def run(request: CompareOptions) -> None:
     explored is not known."""
     protocol = read(request.spec)
     _refuse(request)
-    with progress_line(request.progress) as told:
-        comparison = compared(protocol, request, told)
+    with resumed(request.resume, "compare", protocol.source.sha256):
+        with progress_line(request.progress) as told:
+            comparison = compared(protocol, request, told)
+        _end(comparison, request)
+
+
+def _end(comparison: Comparison, request: CompareOptions) -> None:
     status = _status(comparison)
     with printing():
         _print(comparison, status, request)
@@ -92,7 +100,10 @@ def compared(protocol: Protocol, request: CompareOptions, told: Told) -> Compari
     memory, states, seconds = free_memory(), 0, request.seconds or 0.0
     if request.seconds is None:
         memory, states = min(memory, MEMORY), STATES
-    options = Options(Limits(request.jobs or os.cpu_count() or 1, memory, seconds))
+    # Without a time, a search that ends early is at the end of what is asked for.
+    options = Options(
+        Limits(request.jobs or os.cpu_count() or 1, memory, seconds), kept=request.resume if seconds else None
+    )
     for size in nodes:
         _refuse_unbounded(protocol, row, size, options)
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
@@ -102,12 +113,19 @@ def compared(protocol: Protocol, request: CompareOptions, told: Told) -> Compari
     with cluster_told(request.on), survives, workers(protocol, files, jobs, request.on) as work:
         # The trials go on elsewhere while the sizes are explored here.
         results = {size: work(tasks(_named(protocol, size), given.world, given.timers, given.plan)) for size in nodes}
+
+        @cache
+        def tried(size: int) -> Measured:
+            told(f"{size}: {given.plan.trials:,} crashes of a leader")
+            return measured(results[size], given.plan)
+
+        for size in nodes if is_keeping() else ():
+            tried(size)  # a trial is kept only once its result is asked for
         found = [_of_size(protocol, row, size, given, survives, options, told) for size in nodes]
         proofs = _proofs(protocol, nodes, request.prove, told)
         of_sizes = []
         for one in found:
-            told(f"{one.nodes}: {given.plan.trials:,} crashes of a leader")
-            trials = measured(results[one.nodes], given.plan)
+            trials = tried(one.nodes)
             of_sizes.append(
                 replace(
                     one,

@@ -13,11 +13,13 @@ from click.exceptions import Exit
 from oneleader.commands.console import fail, printing, problems_told, read, show_report
 from oneleader.commands.options.checking import DiffOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.differences.aligned import Incomparable, all_aligned, seen_by_default
 from oneleader.modelcheck.differences.as_json import differences_to_json
 from oneleader.modelcheck.differences.as_text import Compared, report
 from oneleader.modelcheck.differences.search import search
 from oneleader.modelcheck.differences.two import Two, Variable
+from oneleader.modelcheck.native.kept import NotKept
 from oneleader.modelcheck.search.checks import Options, described_sizes
 from oneleader.modelcheck.search.memory import free_memory
 from oneleader.modelcheck.search.outcome import Limits, Progress, Status
@@ -35,16 +37,28 @@ def run(request: DiffOptions) -> None:
         fail("--time: expected more than 0 seconds")
     old, new = read(request.old), read(request.new)
     seen = _seen(old, new, request.observe)
+    with resumed(request.resume, "diff", old.source.sha256, new.source.sha256):
+        try:
+            _diff(old, new, seen, request)
+        except NotKept as problem:
+            fail(f"--resume: {problem}")
+
+
+def _diff(old: Protocol, new: Protocol, seen: tuple[Variable, ...], request: DiffOptions) -> None:
     names = _names(request.old, request.new)
     found: list[Compared] = []
     with problems_told(), progress_line(request.progress) as told:
         options = _options(new, request)
         for two in _instances(old, new, request, options, seen):
             watch = _watching(told, described_sizes(two.mine))
-            of_new = search(two, options.limits, watch)
+            of_new = search(two, options.limits, watch, request.resume)
             # After Ctrl-C nothing is begun any more.
             went_on = of_new.status is not Status.CANCELLED
-            of_old = search(two.turned, options.limits, watch) if went_on else replace(of_new, two=two.turned)
+            of_old = (
+                search(two.turned, options.limits, watch, request.resume)
+                if went_on
+                else replace(of_new, two=two.turned)
+            )
             found.append(Compared(of_old, of_new))
             if _differs(found[-1]) or _interrupted(found[-1]):
                 break

@@ -1,4 +1,4 @@
-"""The folder of `--resume`: the searches in it, and which spec and version they are of."""
+"""The folder of `--resume`: the searches in it, and which command, spec and version they are of."""
 
 from __future__ import annotations
 
@@ -17,8 +17,14 @@ FORMAT = {"format": "oneleader-searches", "version": 1}
 
 
 def opened(folder: Path, protocol: Protocol) -> Path:
-    """Makes the folder, or looks whether it is of this spec and this version. Ends the run where it is not."""
-    about = {**FORMAT, "oneleader": __version__, "spec": protocol.source.sha256}
+    """The folder of a check."""
+    return opened_for(folder, "check", (protocol.source.sha256,))
+
+
+def opened_for(folder: Path, command: str, specs: tuple[str, ...]) -> Path:
+    """Makes the folder, or looks whether it is of this command, these specs and this version. Ends the run where it
+    is not."""
+    about = {**FORMAT, "oneleader": __version__, "command": command, "spec": " ".join(specs)}
     try:
         folder.mkdir(exist_ok=True)
         if (folder / ABOUT).exists():
@@ -40,13 +46,19 @@ def _compare(folder: Path, found: object, about: dict[str, object]) -> None:
         what = "in a form that this version does not know"
     elif of.get("oneleader") != about["oneleader"]:
         what = f"of version {of.get('oneleader')}, and this is {about['oneleader']}"
+    elif of.get("command") != about["command"]:
+        what = f"of another command than `{about['command']}`"
     else:
         what = "of another spec, or of this one before it was changed"
     fail(f"--resume: what is in {folder} is {what}: name a new folder, or delete that one")
 
 
+def has_searches(folder: Path) -> bool:
+    return any(folder.glob(f"*{SUFFIX}"))
+
+
 def done_with(folder: Path) -> None:
-    """Deletes the searches of a check that has its answer, and nothing else."""
+    """Deletes the searches of a command that has its answer, and nothing else."""
     with suppress(OSError):
         for file in [*folder.glob(f"*{SUFFIX}"), folder / ABOUT]:
             file.unlink(missing_ok=True)

@@ -13,6 +13,7 @@ from oneleader.commands.console import fail, printing, remarks, show_trace
 from oneleader.commands.formats import CHART
 from oneleader.commands.options.checking import LeaseOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.leases.as_json import answers_to_json
 from oneleader.leases.durations_in_files import InFile, found_in
 from oneleader.leases.electors import ELECTORS, KUBERNETES, RELEASING, Elector
@@ -25,6 +26,11 @@ STANDARD_INPUT = Path("-")
 
 
 def run(request: LeaseOptions) -> None:
+    with resumed(request.resume, "lease", request.elector):
+        _answer(request)
+
+
+def _answer(request: LeaseOptions) -> None:
     try:
         elector, settings = _settings(ELECTORS[request.elector], request)
         with progress_line(request.progress) as told:

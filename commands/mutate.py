@@ -13,6 +13,7 @@ from oneleader.commands.check import checks_of, only_of
 from oneleader.commands.console import core_named, fail, printing, problems_told, read, show_report
 from oneleader.commands.options.checking import MutateOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.commands.spreading import cores_on
 from oneleader.modelcheck.mutations.as_json import survey_to_json
 from oneleader.modelcheck.mutations.as_text import report
@@ -23,6 +24,7 @@ from oneleader.modelcheck.search.engines import NoEngine
 from oneleader.modelcheck.search.memory import free_memory
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.spec.protocol import Check, Protocol
 
 
 def run(request: MutateOptions) -> None:
@@ -37,18 +39,32 @@ def run(request: MutateOptions) -> None:
     named = None if request.properties else core_named(request.spec, protocol)
     core = None if named is None else read(named)
     checks = checks_of(protocol, request)
-    options = Options(Limits(memory_bytes=free_memory()), only=only_of(protocol, request.properties))
+    options = Options(
+        Limits(memory_bytes=free_memory()), only=only_of(protocol, request.properties), kept=request.resume
+    )
+    with resumed(request.resume, "mutate", protocol.source.sha256) as kept:
+        survey = _survey(protocol, checks, options, core, request)
+        kept.has_more_to_do = _is_open(survey)
+        _end(survey, request)
+
+
+def _survey(
+    protocol: Protocol, checks: tuple[Check, ...], options: Options, core: Protocol | None, request: MutateOptions
+) -> Survey:
     with cores_on(request.on, request.jobs) as cores, problems_told(), progress_line(request.progress) as told:
         told("planting mistakes")
         jobs = request.jobs or os.cpu_count() or 1
         seconds, each = request.seconds or 0.0, request.each or 0.0
         work = Surveying(protocol, checks, options, jobs, seconds, _telling(told), each, cores, core)
         try:
-            survey = work.of()
+            return work.of()
         except Violated as problem:
             fail(f"{request.spec} is itself violated: {problem}; `oneleader check {request.spec}` shows how")
         except NoEngine as problem:
             fail(str(problem))
+
+
+def _end(survey: Survey, request: MutateOptions) -> None:
     if survey.interrupted:
         # Pressed once more, Ctrl-C must not take away what is known.
         signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -62,12 +78,13 @@ def run(request: MutateOptions) -> None:
 
 
 def _status(survey: Survey) -> int:
-    fates = [one.fate for one in survey.judged]
-    if any(isinstance(fate, Unnoticed) for fate in fates):
+    if any(isinstance(one.fate, Unnoticed) for one in survey.judged):
         return EXIT_STATUS[Answer.VIOLATED]
-    if not survey.is_over or any(isinstance(fate, Unknown) for fate in fates):
-        return EXIT_STATUS[Answer.UNKNOWN]
-    return EXIT_STATUS[Answer.HOLDS]
+    return EXIT_STATUS[Answer.UNKNOWN if _is_open(survey) else Answer.HOLDS]
+
+
+def _is_open(survey: Survey) -> bool:
+    return not survey.is_over or any(isinstance(one.fate, Unknown) for one in survey.judged)
 
 
 def _telling(told: Callable[[str], None]) -> Callable[[Judged, int, int], None]:

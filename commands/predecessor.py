@@ -10,6 +10,7 @@ from click.exceptions import Exit
 from oneleader.codegen.python.package import Follows
 from oneleader.commands.console import fail, problems_told, read
 from oneleader.commands.options.nodes import BundleOptions, GenerateOptions
+from oneleader.commands.resuming import resumed
 from oneleader.commands.upgrade import related
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.memory import free_memory
@@ -32,11 +33,18 @@ class Followed:
 def followed(request: GenerateOptions | BundleOptions, new: Protocol) -> Followed | None:
     """What is taken over of the other spec, once that was checked. Ends the run where tokens would not go on."""
     if request.upgrades is None:
-        if request.begin or request.within is not None:
-            fail(f"{'--begin' if request.begin else '--within'}: it is for --upgrades OLD")
+        for option in ("begin", "within", "resume"):
+            if getattr(request, option) not in (None, ()):
+                fail(f"--{option}: it is for --upgrades OLD")
         return None
     old = read(request.upgrades)
-    options = Options(Limits(memory_bytes=free_memory()))
+    command = "generate" if isinstance(request, GenerateOptions) else "bundle"
+    with resumed(request.resume, command, old.source.sha256, new.source.sha256):
+        return _followed(request, old, new)
+
+
+def _followed(request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol) -> Followed:
+    options = Options(Limits(memory_bytes=free_memory()), kept=request.resume)
     with problems_told():
         world = World(within=request.within, begun=begun_from(request.begin, old, new))
         found = related(lambda: _asked(old, new, world, options))

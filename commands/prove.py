@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -16,6 +18,7 @@ from oneleader import __version__
 from oneleader.commands.console import fail, printing, problems_told, read, show_trace, write
 from oneleader.commands.formats import CHART
 from oneleader.commands.options.checking import ProveOptions
+from oneleader.commands.resuming import refuse_inside, resumed
 from oneleader.modelcheck.proof.certify.certificate import Contents, refuse_other, save
 from oneleader.modelcheck.proof.certify.claims import more_than_invariants
 from oneleader.modelcheck.proof.discharge import SizeProof
@@ -23,6 +26,7 @@ from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import goals_of, invariant_of, obligations
 from oneleader.modelcheck.proof.encode.setting import Unprovable
 from oneleader.modelcheck.proof.networks import holds_on_any_network
+from oneleader.modelcheck.proof.parallel import on_the_cluster
 from oneleader.modelcheck.proof.prove import (
     Lacked,
     Proof,
@@ -60,13 +64,33 @@ def run(request: ProveOptions) -> None:
     given = read(request.spec)
     protocol = given if request.clauses is None else _with_clauses(given, request.clauses)
     wanted = _wanted(protocol, request)
+    _refuse_places(request)
+    with resumed(request.resume, "prove", given.source.sha256), _on(request.on):
+        _prove(given, protocol, wanted, request)
+
+
+@contextmanager
+def _on(address: str | None) -> Iterator[None]:
+    """Ends the run where the cluster cannot be had, or fails."""
+    if address is None:
+        yield
+        return
+    from oneleader.commands.spreading import cores_on  # with the explorers
+
+    with cores_on(address, None), on_the_cluster():
+        try:
+            yield
+        except BrokenProcessPool as problem:
+            fail(f"--on: the cluster has failed: {problem}")
+
+
+def _prove(given: Protocol, protocol: Protocol, wanted: Wanted, request: ProveOptions) -> None:
     began = time.monotonic()
 
     def tell(line: str) -> None:
         if not request.quiet:
             print(f"oneleader: {line}", file=sys.stderr, flush=True)
 
-    _refuse_places(request)
     wrong = None
     explored: list[Verdict] = []
     if wanted.search:
@@ -139,6 +163,7 @@ def _refuse_false_clause(given: Protocol, file: Path, wrong: Wrong) -> None:
 
 def _refuse_places(request: ProveOptions) -> None:
     """What cannot be written is told before the work is done, as far as that can be known."""
+    refuse_inside(request.resume, request.out)
     if request.invariant is not None and not request.search:
         fail("--invariant: with --no-search no invariant is looked for, and so there is none to write")
     if request.invariant is not None and (request.invariant.is_dir() or not request.invariant.parent.is_dir()):
@@ -266,7 +291,8 @@ def _explored(
 ) -> Wrong | None:
     """Of the spec's own checks, if no others are given. `seen` is told each verdict."""
     # Half a second goes by until the explorers are there, which not every proof needs.
-    from oneleader.modelcheck.search.checks import Options, run_check
+    from oneleader.modelcheck.resuming.checks import kept_check
+    from oneleader.modelcheck.search.checks import Options
     from oneleader.modelcheck.search.engines import NoEngine
     from oneleader.modelcheck.search.outcome import Limits
 
@@ -275,11 +301,13 @@ def _explored(
     options = Options(Limits(seconds=seconds), network=proof.network, faults=faults)
     for check in proof.original.checks if checks is None else checks:
         try:
-            verdict = run_check(proof.original, check, options)
+            verdict = kept_check(proof.original, check, options)
         except (NoEngine, SpecError):
             return None
         seen(verdict)
         for one in verdict.explorations:
+            if one.is_interrupted:
+                raise KeyboardInterrupt  # a search ends with what it has found so far
             if one.answer is Answer.VIOLATED:
                 return Wrong(one.trace, verdict.reason, True)
     return None
@@ -299,6 +327,8 @@ def _unrolled(proof: Proof, tell: Callable[[str], None]) -> Wrong | None:
             outcome = bounded.search(setting, bounded.Limits(DEPTH, UNROLLED_SECONDS), only)
         except (Unprovable, ValueError):
             continue
+        if outcome.ended is bounded.Ended.INTERRUPTED:
+            raise KeyboardInterrupt
         if outcome.trace is not None and outcome.ended is bounded.Ended.VIOLATED:
             what = outcome.trace.violation.property if outcome.trace.violation is not None else "a property"
             found = f"{described(setting)}: {what}: violated after {len(outcome.trace)} steps"

@@ -10,7 +10,8 @@ from click.exceptions import Exit
 
 from oneleader.commands.console import fail, printing, problems_told, read
 from oneleader.commands.options.checking import RecheckOptions
-from oneleader.modelcheck.proof.certify.manifest import NoCertificate
+from oneleader.commands.resuming import refuse_inside, resumed
+from oneleader.modelcheck.proof.certify.manifest import NoCertificate, claimed_in
 from oneleader.modelcheck.proof.certify.one_size import Checked, Solving
 from oneleader.modelcheck.proof.certify.recheck import Rechecked, recheck
 from oneleader.modelcheck.proof.solvers import NoSolver
@@ -22,6 +23,7 @@ from oneleader.modelcheck.proof.verdict_json import (
     recheck_answer,
     recheck_to_json,
 )
+from oneleader.spec.protocol import Protocol
 
 UNDECIDED = 3
 PROCESSES = 2
@@ -40,8 +42,21 @@ def run(request: RecheckOptions) -> None:
     if not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
     about = read(request.spec) if request.spec is not None else None
-    began = time.monotonic()
+    refuse_inside(request.resume, request.folder)
+    with resumed(request.resume, "recheck", "" if request.resume is None else _claimed_spec(request)):
+        _recheck(about, request)
 
+
+def _claimed_spec(request: RecheckOptions) -> str:
+    with problems_told(str(request.folder)):
+        try:
+            return claimed_in(request.folder).manifest.spec_sha256
+        except NoCertificate as problem:
+            fail(str(problem))
+
+
+def _recheck(about: Protocol | None, request: RecheckOptions) -> None:
+    began = time.monotonic()
     with problems_told(str(request.folder)):
         try:
             found = recheck(request.folder, about, Solving(request.seconds, PROCESSES, request.with_proofs), _tell)

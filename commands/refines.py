@@ -10,12 +10,14 @@ from click.exceptions import Exit
 from oneleader.commands.console import core_named, fail, printing, read, show_report
 from oneleader.commands.options.checking import RefinesOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.proof.encode.setting import Unprovable
 from oneleader.modelcheck.refinement.as_json import refinement_to_json
 from oneleader.modelcheck.refinement.as_text import report
 from oneleader.modelcheck.refinement.pair import NoPair, paired
 from oneleader.modelcheck.refinement.verdict import refines
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.spec.protocol import Protocol
 
 LARGEST = 15
 
@@ -32,9 +34,14 @@ def run(request: RefinesOptions) -> None:
     if named is None:
         fail(f"{request.spec} names no core: write `refines NAME` in it, or say --core SPEC")
     core = read(named)
+    with resumed(request.resume, "refines", full.source.sha256, core.source.sha256):
+        _refines(full, core, sorted(set(map(int, words))), request)
+
+
+def _refines(full: Protocol, core: Protocol, sizes: list[int], request: RefinesOptions) -> None:
     try:
         with progress_line(request.progress) as told:
-            found = refines(paired(full, core), sorted(set(map(int, words))), request.seconds, told)
+            found = refines(paired(full, core), sizes, request.seconds, told)
     except NoPair as problem:
         fail(f"{full.name} cannot be seen as {core.name}: " + "\n  and ".join(problem.reasons))
     except Unprovable as problem:

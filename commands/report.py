@@ -16,6 +16,7 @@ from oneleader.commands.console import fail, printing, problems_told, read, writ
 from oneleader.commands.options.reporting import ALL, FORMATS, PARTS, ReportOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.report_parts import emitted_or_not, extras_of, impossible_parts
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.proof.solvers import NoSolver
 from oneleader.modelcheck.search.engines import NoEngine
 from oneleader.reporting.certificates import certificate_of
@@ -50,6 +51,11 @@ def run(request: ReportOptions) -> None:
         fail(f"--out: {out} is no file that can be written")
     if form == PDF:
         _require_browser()
+    with resumed(request.resume, "report", protocol.source.sha256):
+        _write(protocol, form, out, request)
+
+
+def _write(protocol: Protocol, form: str, out: Path, request: ReportOptions) -> None:
     wanted = frozenset(PARTS if ALL in request.parts else request.parts)
     with progress_line(request.progress) as told:
         certify = partial(certificate_of, refutations=REFUTATIONS in wanted)

@@ -13,6 +13,7 @@ from oneleader.commands.console import fail, printing, problems_told, read
 from oneleader.commands.options.reporting import ReportOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.report import made
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.proof.solvers import NoSolver
 from oneleader.reporting.again import NoReport, Sent, compared, sent
 from oneleader.reporting.attached import BadArchive
@@ -45,15 +46,16 @@ def check_report(request: ReportOptions) -> NoReturn:
         if about is None or about.source.sha256 == protocol.source.sha256
         else [f"it is not about {request.spec}: the texts differ"]
     )
-    with progress_line(request.progress) as told:
-        again = _certificate(found, protocol, told)
-        if again is not None and again.certified is None:
-            _end(found, [*wrong, *again.wrong], [], again)
-        certified = None if again is None else again.certified
-        report, _, _ = made(protocol, frozenset(found.report.asked), lambda *_: certified, request.jobs, told)
-    doubts = compared(found, report)
-    open_ = [*doubts.open, *(() if again is None else again.found.open)]
-    _end(found, [*wrong, *doubts.wrong], open_, again)
+    with resumed(request.resume, "report --check", protocol.source.sha256):
+        with progress_line(request.progress) as told:
+            again = _certificate(found, protocol, told)
+            if again is not None and again.certified is None:
+                _end(found, [*wrong, *again.wrong], [], again)
+            certified = None if again is None else again.certified
+            report, _, _ = made(protocol, frozenset(found.report.asked), lambda *_: certified, request.jobs, told)
+        doubts = compared(found, report)
+        open_ = [*doubts.open, *(() if again is None else again.found.open)]
+        _end(found, [*wrong, *doubts.wrong], open_, again)
 
 
 def _sent(file: Path) -> Sent:

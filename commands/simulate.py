@@ -15,6 +15,7 @@ from oneleader.commands.formats import CHART
 from oneleader.commands.generate import emit
 from oneleader.commands.options.nodes import SimulateOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.commands.simulated_options import durations_of_timers, row_of_cluster
 from oneleader.commands.spreading import cluster_told
 from oneleader.commands.validate_trace import show_refusal, with_other
@@ -56,9 +57,14 @@ def run(request: SimulateOptions) -> None:
         back = emit(old, PACKAGE, RUNTIME, (succession(protocol, old, both.succession.values), True))
         world = replace(world, before=Before(old.source, back.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
-    with cluster_told(request.on), progress_line(request.progress) as told:
-        found = simulated(protocol, files, world, seeds, jobs, told, request.on)
-    wrong = found.wrong
+    with resumed(request.resume, "simulate", protocol.source.sha256):
+        with cluster_told(request.on), progress_line(request.progress) as told:
+            found = simulated(protocol, files, world, seeds, jobs, told, request.on)
+        _end(protocol, found, both, request)
+
+
+def _end(protocol: Protocol, found: Simulated, both: Mixed | None, request: SimulateOptions) -> None:
+    world, wrong = found.world, found.wrong
     with printing():
         if request.as_json:
             print(json.dumps(simulated_to_json(protocol, world, found.counted, found.seconds, wrong), indent=2))

@@ -19,6 +19,7 @@ from oneleader.commands.console import fail, printing, read, write, write_bytes
 from oneleader.commands.generate import UNKNOWN, emit
 from oneleader.commands.options.nodes import TuneOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.commands.simulated_options import sizes_of_cluster
 from oneleader.commands.spreading import cluster_told
 from oneleader.runtime.simulation.cluster import DidTheImpossible, TwoLeaders
@@ -43,7 +44,7 @@ FORMS: dict[str, Literal["svg", "png"]] = {".svg": "svg", ".png": "png"}
 
 def run(request: TuneOptions) -> None:
     """Sweeps, and prints what was found."""
-    form = _form(request.plot)
+    _form(request.plot)
     for option, file in (("--plot", request.plot), ("--csv", request.csv)):
         if file is not None and not file.parent.is_dir():
             fail(f"{option}: {file.parent}: there is no such folder")
@@ -58,6 +59,11 @@ def run(request: TuneOptions) -> None:
     if protocol.timed:
         fail(f"{request.spec} is a spec with time: what was checked rests on its timers, which tune would change")
     ground, settings = _ground(protocol, request)
+    with resumed(request.resume, "tune", protocol.source.sha256):
+        _tune(protocol, ground, settings, jobs, request)
+
+
+def _tune(protocol: Protocol, ground: Ground, settings: tuple[Setting, ...], jobs: int, request: TuneOptions) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
@@ -77,7 +83,7 @@ def run(request: TuneOptions) -> None:
     taken = decided.choice.taken if decided.again is not None else None
     if request.csv is not None:
         write(request.csv, to_csv(found, best, taken))
-    if request.plot is not None and form is not None:
+    if request.plot is not None and (form := _form(request.plot)) is not None:
         from oneleader.tuning.figure import draw
 
         title = f"{protocol.name}, {_sizes_in_words(ground)}: {world_in_words(ground.world)}"

@@ -15,6 +15,7 @@ from click.exceptions import Exit
 from oneleader.commands.console import fail, printing, problems_told, read, save_trace, show_report, write
 from oneleader.commands.options.checking import UpgradeOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.modelcheck.proof.encode.setting import Unprovable
 from oneleader.modelcheck.proof.solvers import NoSolver
 from oneleader.modelcheck.search.checks import Options, Watch, described_sizes
@@ -30,6 +31,7 @@ from oneleader.modelcheck.upgrades.changing import Way
 from oneleader.modelcheck.upgrades.mixed import Mixed, World, mixed
 from oneleader.modelcheck.upgrades.proved import Shown, shown
 from oneleader.spec.overrides import faults_from, network_from
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.succession import Unrelated, begun_from
 
 Found = TypeVar("Found")
@@ -42,7 +44,6 @@ def run(request: UpgradeOptions) -> None:
     if request.stop and request.prove:
         fail("--prove: it is of nodes that change while the cluster runs; leave it out, or --stop")
     old, new = read(request.old), read(request.new)
-    names = called(str(request.old), str(request.new))
     with problems_told():
         world = World(
             None if request.network is None else network_from(request.network, new, "--network"),
@@ -50,7 +51,13 @@ def run(request: UpgradeOptions) -> None:
             request.within,
             begun_from(request.begin, old, new),
         )
-    options = Options(Limits(memory_bytes=free_memory(), seconds=request.seconds or 0.0))
+    with resumed(request.resume, "upgrade", old.source.sha256, new.source.sha256):
+        _upgrade(old, new, world, request)
+
+
+def _upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions) -> None:
+    names = called(str(request.old), str(request.new))
+    options = Options(Limits(memory_bytes=free_memory(), seconds=request.seconds or 0.0), kept=request.resume)
     with problems_told(), progress_line(request.progress) as told:
         if request.save is not None:
             saved = Way.STOPPED if request.stop else Way.FREELY

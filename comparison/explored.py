@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from oneleader.modelcheck.search.checks import Options, explore, model_of
+from oneleader.modelcheck.resuming.checks import kept_exploration
+from oneleader.modelcheck.search.checks import Options, model_of
 from oneleader.modelcheck.search.outcome import Status
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.protocol import Protocol, Row
@@ -27,9 +28,9 @@ class Explored:
 def explored(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Explored:
     """Raises SpecError where a `nat` has no bound, and NoEngine; KeyboardInterrupt, where it is
     interrupted."""
-    found = explore(model_of(protocol, row, sizes, options), options)
+    found = kept_exploration(model_of(protocol, row, sizes, options), options)
     outcome = found.outcome
-    if outcome is not None and outcome.status is Status.CANCELLED:
+    if found.is_interrupted:
         raise KeyboardInterrupt  # an engine ends with what it has found so far, which is no use here
     return Explored(
         outcome.states if outcome is not None else 0,

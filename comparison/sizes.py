@@ -7,11 +7,12 @@ from collections.abc import Callable
 from oneleader.comparison.explored import explored
 from oneleader.comparison.quorums import quorum_of
 from oneleader.comparison.result import Assumptions, OfSize, Proved
-from oneleader.comparison.tolerance import availability_of, tolerance_of
+from oneleader.comparison.tolerance import Tolerance, availability_of, tolerance_of
 from oneleader.comparison.writes import writes_of
 from oneleader.modelcheck.proof.scope import singletons
+from oneleader.modelcheck.resuming.pieces import kept
 from oneleader.modelcheck.search.checks import Options, model_of
-from oneleader.modelcheck.survival.scenarios import Survives, described
+from oneleader.modelcheck.survival.scenarios import INTERRUPTED, Survives, described
 from oneleader.spec.protocol import Protocol, Row
 
 Told = Callable[[str], None]
@@ -38,9 +39,18 @@ def of_size(
     model = model_of(protocol, row, sizes, options)
     told(f"{nodes}: the check")
     checked = explored(protocol, row, sizes, options)
-    tolerance = tolerance_of(
-        protocol, sizes, survives, lambda scenario: told(f"{nodes}: {described(protocol, scenario)}")
-    )
+
+    def survived() -> Tolerance:
+        found = tolerance_of(protocol, sizes, survives, lambda one: told(f"{nodes}: {described(protocol, one)}"))
+        if any(one.reason == INTERRUPTED for one in found.unknown):
+            raise KeyboardInterrupt
+        return found
+
+    # The scenarios of a size share its states and its limits, and so they are one piece. Where no time is said, these
+    # limits are part of what is asked for.
+    is_timed = bool(options.limits.seconds)
+    about = "what is survived", protocol, row, sizes, None if is_timed else options.limits.memory_bytes
+    tolerance = kept(about, survived, lambda found: not (is_timed and found.unknown))
     told(f"{nodes}: {given.samples:,} writes")
     return OfSize(
         nodes,

@@ -10,7 +10,8 @@ from math import gcd
 from oneleader.leases.electors import CLIENT, Elector
 from oneleader.leases.settings import Settings
 from oneleader.modelcheck.liveness.late_outcome import Late
-from oneleader.modelcheck.search.checks import Options, Remarked, run_check
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.search.checks import Options, Remarked
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
@@ -100,7 +101,7 @@ def asked(case: Case, name: str) -> Asked:
 def _searched(case: Case, name: str, tick: int, fault: str = "none", pause: int = 0) -> Asked:
     """`pause` is how long the fault lasts at most, in milliseconds. Raises Undecided, and KeyboardInterrupt."""
     searched, options = looked_for(case, name, tick, fault, pause)
-    (exploration, *_) = run_check(case.protocol, searched, options, remarked=case.remarked).explorations
+    (exploration, *_) = kept_check(case.protocol, searched, options, remarked=case.remarked).explorations
     if exploration.is_interrupted:
         raise KeyboardInterrupt
     return _told(exploration, name)

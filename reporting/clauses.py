@@ -47,7 +47,8 @@ def needed_clauses(group: Group, whole: Protocol, told: Callable[[str], None]) -
     def needed(clause: str) -> Needed:
         return _needed(setting, group.told.invariant, list(_needing(size, known, clause)), clause)
 
-    return dict(zip(clauses, forked(needed, clauses), strict=True))
+    about = "why a clause is needed", setting, group.told.invariant, size.uses
+    return dict(zip(clauses, forked(needed, clauses, about, lambda one: one.fails is not None), strict=True))
 
 
 def _needing(size: ClaimedSize, known: dict[str, Obligation], clause: str) -> Iterator[Obligation]:

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 
 from oneleader.explorer.frames import played
 from oneleader.modelcheck.proof.certify.manifest import Claimed
-from oneleader.modelcheck.search.checks import Options, described_sizes, run_check
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.search.checks import Options, described_sizes
 from oneleader.modelcheck.search.outcome import Limits, Progress
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -95,7 +96,7 @@ def _checked(
 
     for check in checks:
         told(f"check {check.name}")
-        verdict = run_check(asked_for_leaders(protocol), check, Options(Limits(threads, MEMORY)), watch)
+        verdict = kept_check(asked_for_leaders(protocol), check, Options(Limits(threads, MEMORY)), watch)
         if any(one.is_interrupted for one in verdict.explorations):
             raise KeyboardInterrupt  # a search ends with what it has found so far, which is no report
         measured += (_took(check, one) for one in verdict.explorations)

@@ -9,7 +9,8 @@ from typing import assert_never
 
 from oneleader.modelcheck.mutations.judged import COVERAGE, Alike, Judged, Noticed, Unknown, Unnoticed
 from oneleader.modelcheck.mutations.survey import Survey, Surveying, Violated
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
@@ -84,7 +85,9 @@ def _runs(protocol: Protocol, survey: Survey) -> Iterator[tuple[int, Trace]]:
 def _trace(protocol: Protocol, judged: Judged, name: str) -> Trace | None:
     """A shortest run that violates one property, by the spec's first check."""
     options = Options(Limits(memory_bytes=MEMORY), only=frozenset({name}))
-    verdict = run_check(judged.mutation.protocol, protocol.checks[0], options)
+    verdict = kept_check(judged.mutation.protocol, protocol.checks[0], options)
+    if any(one.is_interrupted for one in verdict.explorations):
+        raise KeyboardInterrupt
     return next((one.trace for one in verdict.explorations if one.trace is not None), None)
 
 

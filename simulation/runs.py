@@ -6,7 +6,7 @@ import logging
 import multiprocessing
 import signal
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
@@ -16,6 +16,7 @@ from oneleader.modelcheck.conformance.joint import NoStep
 from oneleader.modelcheck.conformance.two_specs import Side, changes_of, sides_of
 from oneleader.modelcheck.conformance.watch import PropertyFalse, Watch, watch_of
 from oneleader.modelcheck.parts.ray_sweeps import pool_on
+from oneleader.modelcheck.resuming.pieces import each_kept
 from oneleader.modelcheck.upgrades.mixed import Mixed, at_work
 from oneleader.runtime.electorate import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
@@ -222,6 +223,13 @@ def many(
     protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, jobs: int, on: str | None = None
 ) -> Iterator[Counted]:
     """A run for each seed, in their order, on so many cores or on a cluster. Raises NoCluster."""
+    about = "a simulated run", protocol.source.text, files, world
+    return each_kept(about, seeds, lambda left: _many(protocol, files, world, left, jobs, on))
+
+
+def _many(
+    protocol: Protocol, files: Mapping[str, str], world: World, seeds: Sequence[int], jobs: int, on: str | None
+) -> Iterator[Counted]:
     given = (protocol.source.name, protocol.source.text, dict(files), world)
     if on is not None:
         with pool_on(on, jobs, _begin, given) as mapped:

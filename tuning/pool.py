@@ -11,6 +11,7 @@ from typing import Any, Protocol, TypeVar
 
 from oneleader.codegen.python.loaded import loaded
 from oneleader.modelcheck.parts.ray_sweeps import pool_on
+from oneleader.modelcheck.resuming.pieces import each_kept, shortly
 from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -41,6 +42,13 @@ def emitted(spec: Spec, files: Mapping[str, str]) -> Iterator[Processes]:
 def workers(spec: Spec, files: Mapping[str, str], jobs: int, on: str | None = None) -> Iterator[Workers]:
     """So many processes that do tasks with the processes of an emitted package; with one job, this process alone.
     Or those of a cluster; raises NoCluster."""
+    about = shortly(("a trial", spec.source.text, files))
+    with _workers(spec, files, jobs, on) as work:
+        yield lambda tasks: each_kept(about, tasks, work)
+
+
+@contextmanager
+def _workers(spec: Spec, files: Mapping[str, str], jobs: int, on: str | None) -> Iterator[Workers]:
     given = (spec.source.name, spec.source.text, dict(files))
     if on is not None:
         with pool_on(on, jobs, _begin, given) as mapped:

@@ -16,6 +16,7 @@ from oneleader.commands.options.shared import (
     Network,
     On,
     Properties,
+    Resume,
     SavedTrace,
     Spec,
     Timed,
@@ -115,6 +116,7 @@ class BmcOptions:
     seconds: Annotated[
         float | None, Option("At most this many seconds.", ("--time",), metavar="SECONDS", shown="no limit")
     ] = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("bmc")] = False
     format: Format = CHART
     trace: SavedTrace = None
@@ -149,6 +151,8 @@ class ProveOptions:
         float,
         Option("Look for an invariant for at most this many seconds in all.", ("--search-time",), metavar="SECONDS"),
     ] = 600.0
+    on: On = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("proof")] = False
     clauses: Annotated[
         Path | None,
@@ -175,6 +179,7 @@ class RecheckOptions:
         float, Option("At most this many seconds for each question to the solver.", ("--time",), metavar="SECONDS")
     ] = 30.0
     with_proofs: Annotated[Path | None, Option("Write cvc5's own proofs there.", metavar="FOLDER", shown="none")] = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("recheck")] = False
 
 
@@ -271,6 +276,7 @@ class MutateOptions:
     ] = None
     jobs: Jobs = None
     on: On = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("mutate")] = False
     progress: Annotated[bool | None, telling("how far it is")] = None
 
@@ -331,6 +337,7 @@ class LeaseOptions:
     release_on_cancel: Annotated[
         bool, Option("Kubernetes: the lease is given back when the program is told to end (ReleaseOnCancel).")
     ] = False
+    resume: Resume = None
     as_json: Annotated[bool, json_of("lease")] = False
     progress: Annotated[bool | None, telling("what is being looked at")] = None
 
@@ -355,6 +362,7 @@ class DiffOptions:
     seconds: Annotated[
         float | None, Option("At most this many seconds for each search.", ("--time",), metavar="SECONDS")
     ] = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("diff")] = False
     progress: Annotated[bool | None, telling("how far the search is")] = None
 
@@ -378,6 +386,7 @@ class RefinesOptions:
     seconds: Annotated[
         float, Option("At most this many seconds for each question to the solver.", ("--time",), metavar="SECONDS")
     ] = 60.0
+    resume: Resume = None
     as_json: Annotated[bool, json_of("refines")] = False
     progress: Annotated[bool | None, telling("how far it is")] = None
 
@@ -411,5 +420,6 @@ class UpgradeOptions:
         Path | None, Option("Write the cluster of both as a spec, for `prove` or `explore`.", metavar="FILE.elect")
     ] = None
     trace: Annotated[Path | None, Option("Save the run, for `replay`, and its spec beside it.", metavar="FILE")] = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("upgrade")] = False
     progress: Annotated[bool | None, telling("how far the search is")] = None

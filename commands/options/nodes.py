@@ -15,6 +15,7 @@ from oneleader.commands.options.shared import (
     On,
     Plot,
     Quiet,
+    Resume,
     RoundTrips,
     Spec,
     Store,
@@ -50,6 +51,7 @@ class GenerateOptions:
     upgrades: Upgrades = None
     begin: Begin = ()
     within: UpgradedWithin = None
+    resume: Resume = None
     with_deployment: Deployment = None
     with_tests: Annotated[
         Path | None, Option("Also write tests of the package into this folder.", metavar="FOLDER", shown="none")
@@ -74,6 +76,7 @@ class BundleOptions:
     upgrades: Upgrades = None
     begin: Begin = ()
     within: UpgradedWithin = None
+    resume: Resume = None
     with_deployment: Deployment = None
     quiet: Quiet = False
 
@@ -192,6 +195,7 @@ class SimulateOptions:
     jobs: Jobs = None
     on: On = None
     trace: Annotated[Path | None, Option("Save what went wrong, for `replay`.", metavar="FILE", shown="none")] = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("simulate")] = False
     progress: Annotated[bool | None, telling("how many runs are done")] = None
 
@@ -234,6 +238,7 @@ class CompareOptions:
     prove: Annotated[bool, Option("Prove each size, without bounds, too.")] = False
     jobs: Jobs = None
     on: On = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("compare")] = False
     csv: Annotated[Path | None, Option("Write a line for each size to this file.", metavar="FILE", shown="none")] = None
     plot: Plot = None
@@ -285,6 +290,7 @@ class TuneOptions:
     seed: Annotated[int, Option("The same one gives the same figures, on any number of cores.", metavar="N")] = 1
     jobs: Jobs = None
     on: On = None
+    resume: Resume = None
     as_json: Annotated[bool, json_of("tune")] = False
     csv: Annotated[Path | None, Option("Write all settings to this file.", metavar="FILE", shown="none")] = None
     plot: Plot = None

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Annotated
 
 from oneleader.commands.options.declared import Option
-from oneleader.commands.options.shared import Jobs, a_spec, telling
+from oneleader.commands.options.shared import Jobs, Resume, a_spec, telling
 
 ALL = "all"
 PARTS = ("checks", "refutations", "mistakes", "comparison", "simulation")
@@ -43,4 +43,5 @@ class ReportOptions:
         Path | None, Option("Prove again what this report claims, and say what differs.", metavar="FILE", shown="none")
     ] = None
     jobs: Jobs = None
+    resume: Resume = None
     progress: Annotated[bool | None, telling("how far it is")] = None

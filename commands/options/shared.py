@@ -79,6 +79,9 @@ Plot = Annotated[Path | None, Option("Draw it: .svg or .png.", metavar="FILE", s
 
 # Of nearly all
 Quiet = Annotated[bool, Option("Say nothing where all is well.", ("--quiet", "-q"))]
+Resume = Annotated[
+    Path | None, Option("Keep what is done there, and go on from it the next time.", metavar="FOLDER", shown="none")
+]
 Deployment = Annotated[
     Path | None, Option("Also write what deploys nodes into this folder.", metavar="FOLDER", shown="none")
 ]

@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
+from pathlib import Path
 
 from oneleader.modelcheck.differences import plain
 from oneleader.modelcheck.differences.emitted import emitted
@@ -14,30 +16,42 @@ from oneleader.modelcheck.differences.united import United, united
 from oneleader.modelcheck.native.behaviour import EnginesDisagree
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.engine import Explorer, NativeSearch, TooLarge, Words, compiled
+from oneleader.modelcheck.native.kept import KeptSearch, keeping
 from oneleader.modelcheck.native.state_layout import Unsupported
-from oneleader.modelcheck.search.outcome import Limits, Progress
+from oneleader.modelcheck.resuming.pieces import kept
+from oneleader.modelcheck.search.outcome import Limits, Progress, Status
 
 Watch = Callable[[Progress], None]
 
 
-def search(two: Two, limits: Limits, watch: Watch | None = None) -> Searched:
-    """A shortest run of `two.mine` that the other does not have."""
+def search(two: Two, limits: Limits, watch: Watch | None = None, folder: Path | None = None) -> Searched:
+    """A shortest run of `two.mine` that the other does not have. A native search that ends early is kept in the folder,
+    and goes on from there. Raises NotKept."""
+    about = "a difference", two.mine, two.other, two.seen, two.leads, two.idle is None, limits.max_depth
+    return kept(about, partial(_search, two, limits, watch, folder), _is_final, (two,))
+
+
+def _is_final(found: Searched) -> bool:
+    return found.status is Status.EXHAUSTED if found.run is None else found.run.events is not None
+
+
+def _search(two: Two, limits: Limits, watch: Watch | None, folder: Path | None) -> Searched:
     began = time.monotonic()
     try:
-        return native(two, limits, watch)
+        return native(two, limits, watch, folder)
     except (NoCompiler, CompilerFailed, Unsupported, TooLarge):
         left = limits.seconds and max(limits.seconds - (time.monotonic() - began), 0.001)
         return plain.search(two, Limits(seconds=left, max_depth=limits.max_depth), watch)
 
 
-def native(two: Two, limits: Limits, watch: Watch | None = None) -> Searched:
+def native(two: Two, limits: Limits, watch: Watch | None = None, folder: Path | None = None) -> Searched:
     """As `search`, by the compiled model. Raises NoCompiler, CompilerFailed, Unsupported or TooLarge."""
     began = time.monotonic()
     both = united(two)
     try:
-        found = _searched(both, limits, watch, heeds_bounds=True)
+        found = _searched(both, limits, watch, folder, heeds_bounds=True)
     except _Alike:
-        found = _searched(both, limits, watch, heeds_bounds=False)
+        found = _searched(both, limits, watch, folder, heeds_bounds=False)
     return replace(found, seconds=time.monotonic() - began)
 
 
@@ -45,10 +59,13 @@ class _Alike(Exception):
     """The other protocol leaves the bounds, and nobody sees that."""
 
 
-def _searched(both: United, limits: Limits, watch: Watch | None, *, heeds_bounds: bool) -> Searched:
+def _searched(
+    both: United, limits: Limits, watch: Watch | None, folder: Path | None, *, heeds_bounds: bool
+) -> Searched:
     """Raises _Alike, if it `heeds_bounds`."""
-    explorer = compiled(emitted(both, heeds_bounds=heeds_bounds), QUICKLY_COMPILED)
-    with NativeSearch(explorer, limits) as searching:
+    text = emitted(both, heeds_bounds=heeds_bounds)
+    explorer = compiled(text, QUICKLY_COMPILED) if folder is None else keeping(text)
+    with NativeSearch(explorer, limits) if folder is None else KeptSearch(explorer, limits, folder) as searching:
         outcome = searching.run(watch)
         run = None
         if outcome.hits:

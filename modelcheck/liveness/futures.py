@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
+from functools import partial
 
 from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, FoundLed
@@ -13,6 +14,7 @@ from oneleader.modelcheck.liveness.recovers import Found, recovers, watch_of
 from oneleader.modelcheck.liveness.stays_outcome import Stayed
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.state_layout import Unsupported
+from oneleader.modelcheck.resuming.pieces import kept
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
@@ -27,12 +29,17 @@ def futures(model: Model, limits: Limits, reductions: frozenset[str], *, native:
         if claim.kind in CHECKED_BY_EXPLORATION or (model.only is not None and claim.name not in model.only):
             continue
         try:
-            found = _found(model, claim, limits, reductions, native=native)
+            about = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
+            found = kept(about, partial(_found, model, claim, limits, reductions, native=native), _is_decided)
         except KeyboardInterrupt:  # wherever it was: what was explored before is still told
             found = _interrupted(claim)
         yield found
         if found.is_violated or found.stopped is Status.CANCELLED:
             return
+
+
+def _is_decided(found: Future) -> bool:
+    return bool(found.holds) or (found.is_violated and found.trace is not None)
 
 
 def _found(model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool) -> Future:

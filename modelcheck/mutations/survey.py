@@ -15,11 +15,24 @@ from typing import TypeVar
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.mutations.cores import REFINES, Core
-from oneleader.modelcheck.mutations.judged import A_LITTLE, SOME, Alike, Judge, Judged, Question, Unknown, Unnoticed
+from oneleader.modelcheck.mutations.judged import (
+    A_LITTLE,
+    SOME,
+    Alike,
+    Fate,
+    Judge,
+    Judged,
+    Question,
+    Unknown,
+    Unnoticed,
+)
 from oneleader.modelcheck.mutations.planted import Mutation, planted
 from oneleader.modelcheck.parts.ray_sweeps import submitted
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.resuming.pieces import Piece, shortly
 from oneleader.modelcheck.search.alarm import interrupted_after
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.checks import STOPPED, Options
+from oneleader.modelcheck.search.outcome import Status
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import Check, Protocol
@@ -145,12 +158,15 @@ class Surveying:
             judge = replace(judge, claims=claims, at_first=SOME if largest <= SOME // 2 else A_LITTLE)
             if _gave_up_on_dead_messages(verdict):
                 choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
-        options = replace(self.options, limits=replace(self.options.limits, memory_bytes=memory), choice=choice)
-        judge = replace(judge, options=options)
+        limits = replace(self.options.limits, memory_bytes=memory)
+        judge = replace(judge, options=replace(self.options, limits=limits, choice=choice, kept=None))
+        about = shortly(("a planted mistake", replace(judge, each=0.0), question))
         if self.cluster_cores:
-            return self._judge(lambda one: submitted(_judged_elsewhere, judge, one, question, self._time_left()), left)
+            return self._judge(
+                lambda one: submitted(_judged_elsewhere, judge, one, question, self._time_left()), left, about
+            )
         with _workers(self.jobs, judge) as pool:
-            return self._judge(lambda one: pool.submit(_judged, one, question, self._until), left)
+            return self._judge(lambda one: pool.submit(_judged, one, question, self._until), left, about)
 
     def _is_refined(self, core: Core) -> bool:
         """Raises _TimeOver, and KeyboardInterrupt."""
@@ -163,7 +179,7 @@ class Surveying:
         """None where the time is over before it is known. Raises KeyboardInterrupt."""
         with interrupted_after(options.limits.seconds) as alarm:
             try:
-                verdict = run_check(self.protocol, check, options)
+                verdict = kept_check(self.protocol, check, options)
                 if not any(exploration.is_interrupted for exploration in verdict.explorations):
                     return verdict
             except KeyboardInterrupt:
@@ -172,28 +188,51 @@ class Surveying:
             raise KeyboardInterrupt
         return None
 
-    def _judge(self, begin: Callable[[Judged], Future[Judged]], left: dict[int, Judged]) -> bool:
+    def _judge(self, begin: Callable[[Judged], Future[Judged]], left: dict[int, Judged], about: str) -> bool:
         """No more are begun than can be worked on, so that none is begun after its time."""
-        waiting = iter(left.items())
-        running: dict[Future[Judged], int] = {}
+        pieces = {number: _piece(about, one) for number, one in left.items()}
+        running: dict[Future[Judged], tuple[int, float]] = {}
         judged, at_once = 0, self.cluster_cores or self.jobs
+
+        def note(number: int, found: Judged) -> None:
+            nonlocal judged
+            self._found[number] = found
+            judged += 1
+            if self.told is not None:
+                self.told(found, judged, len(left))
+
+        for number, piece in pieces.items():
+            if piece.found:
+                note(number, Judged(left[number].mutation, *piece.found[0]))
+        waiting = ((number, one) for number, one in left.items() if not pieces[number].found)
         while True:
             while len(running) < at_once and (not self._until or time.monotonic() < self._until):
                 number, before = next(waiting, (-1, None))
                 if before is None:
                     break
                 try:
-                    running[begin(before)] = number
+                    running[begin(before)] = number, time.monotonic()
                 except BrokenProcessPool:
                     return False
             if not running:
                 return judged == len(left)
             for future in wait(running, return_when=FIRST_COMPLETED).done:
-                number = running.pop(future)
-                self._found[number] = _result(future, left[number])
-                judged += 1
-                if self.told is not None:
-                    self.told(self._found[number], judged, len(left))
+                number, began = running.pop(future)
+                found = _result(future, left[number])
+                if self._is_final(found, began):
+                    pieces[number].keep((found.fate, found.checks))
+                note(number, found)
+
+    def _is_final(self, found: Judged, began: float) -> bool:
+        """Whether another try would come to the same: no time has run out, and the memory is the same each time."""
+        if any(end and time.monotonic() >= end for end in (self._until, self.each and began + self.each)):
+            return False
+        return not isinstance(found.fate, Unknown) or STOPPED[Status.MEMORY] in found.fate.why
+
+
+def _piece(about: str, before: Judged) -> Piece[tuple[Fate, tuple[str, ...]]]:
+    """What becomes of a mistake, and the checks that it was put to."""
+    return Piece((about, before.mutation.protocol.source.text, before.fate, before.checks))
 
 
 class _TimeOver(Exception):

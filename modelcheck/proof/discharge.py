@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
+from oneleader.modelcheck.parts.ray_sweeps import submitted
 from oneleader.modelcheck.proof.encode.obligations import (
     AT_TOKEN,
     EVERYWHERE,
@@ -31,9 +32,19 @@ from oneleader.modelcheck.proof.encode.quorums import quorum_files
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
 from oneleader.modelcheck.proof.find.deadline import Deadline, OutOfTime, within
 from oneleader.modelcheck.proof.needed import needed
-from oneleader.modelcheck.proof.parallel import forked
+from oneleader.modelcheck.proof.parallel import forked, is_on_a_cluster
 from oneleader.modelcheck.proof.scope import described
-from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT, Said, alone, asking, question_alone, z3_answers
+from oneleader.modelcheck.proof.solvers import (
+    UNDECIDED,
+    UNSAT,
+    Said,
+    alone,
+    asking,
+    question_alone,
+    z3_answers,
+    z3_version,
+)
+from oneleader.modelcheck.resuming.pieces import Piece
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, disjoint_quorums
 
 Tell = Callable[[str], None]
@@ -288,13 +299,31 @@ BRIEFLY = 1.0
 
 @dataclass(frozen=True)
 class Ask:
-    """Asks a solver in a thread of its own, for so many seconds at most."""
+    """Asks a solver in a thread of its own or on the cluster, for so many seconds at most."""
 
     pool: Executor
     seconds: float
 
     def __call__(self, text: str, seconds: float | None = None) -> Future[tuple[list[Said], float]]:
-        return self.pool.submit(_answer, text, min(self.seconds, seconds or self.seconds))
+        piece = Piece[tuple[list[Said], float]]((z3_version(), text))
+        if piece.found:
+            known: Future[tuple[list[Said], float]] = Future()
+            known.set_result(piece.found[0])
+            return known
+
+        def ended(asked: Future[tuple[list[Said], float]]) -> None:
+            if not asked.cancelled() and asked.exception() is None and _is_decided(text, asked.result()[0]):
+                piece.keep(asked.result())
+
+        limit = min(self.seconds, seconds or self.seconds)
+        future = submitted(_answer, text, limit) if is_on_a_cluster() else self.pool.submit(_answer, text, limit)
+        future.add_done_callback(ended)
+        return future
+
+
+def _is_decided(text: str, said: list[Said]) -> bool:
+    """A solver that is interrupted answers some questions only."""
+    return len(said) == text.count("(check-sat") and all(answer in (UNSAT, "sat") for answer, _ in said)
 
 
 def _answer(text: str, seconds: float) -> tuple[list[Said], float]:
@@ -335,7 +364,9 @@ def _with_all(ask: Ask, size: _Asked, wanted: Mapping[str, Collection[str]]) -> 
         (one, goal) for one in size.obligations for goal in one.goals if refused.get((one.name, goal.name)) in UNDECIDED
     ]
     if size.has_many_messages:
-        advised = forked(lambda place: needed(size.setting, *undecided[place]), range(len(undecided)))
+        named = {(one.name, goal.name): (one, goal) for one, goal in undecided}
+        about = "what a goal needs", size.setting, size.clauses
+        advised = forked(lambda name: needed(size.setting, *named[name]), list(named), about)
         for (one, goal), names in zip(undecided, advised, strict=True):
             if names is not None:
                 uses.setdefault(one.name, {})[goal.name] = names

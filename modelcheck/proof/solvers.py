@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 from oneleader import how_to_install
@@ -82,6 +82,7 @@ def asking(count: int) -> Iterator[Executor]:
     """Threads to ask Z3 in, which works outside of Python's lock. Where what is done with them ends early, as by
     Ctrl-C, nothing goes on being asked."""
     pool = ThreadPoolExecutor(count)
+    _takes_ctrl_c(False)
     try:
         yield pool
     except BaseException:
@@ -92,6 +93,15 @@ def asking(count: int) -> Iterator[Executor]:
         raise
     finally:
         pool.shutdown()
+        _takes_ctrl_c(True)
+
+
+def _takes_ctrl_c(wanted: bool) -> None:
+    """Left to itself, Z3 takes the signal while it is asked, gives up that question, and all else goes on."""
+    import z3
+
+    with suppress(z3.Z3Exception):  # older ones cannot be told
+        z3.set_param("ctrl_c", wanted)
 
 
 def _interrupt() -> None:

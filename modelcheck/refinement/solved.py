@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import z3
 
@@ -13,6 +13,7 @@ from oneleader.modelcheck.refinement.by_reference import Stray, around, begun, b
 from oneleader.modelcheck.refinement.formulas import Formula, Held, OfOthers, Words
 from oneleader.modelcheck.refinement.moves import FIRST, UP, Move, Own, Process, Sent, armed
 from oneleader.modelcheck.refinement.pair import Pair
+from oneleader.modelcheck.resuming.pieces import kept, shortly
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, StepKind
 from oneleader.modelcheck.semantics.reference import offers
 from oneleader.spec.founders import kind_of, told
@@ -38,13 +39,22 @@ class AtSize:
 
 def at_size(pair: Pair, size: int, seconds: float) -> AtSize:
     """With so many seconds for each question. Raises Unprovable."""
+    about = shortly(("a refinement", pair, size))
+    work = partial(_at_size, pair, size, seconds, about)
+    return kept(about, work, lambda found: found.stray is None and not found.undecided)
+
+
+def _at_size(pair: Pair, size: int, seconds: float, about: str) -> AtSize:
     steps, invariants = 0, list[str]()
     for kind in pair.full.kinds:
         asked = _Asked(pair, size, kind.name, seconds)
         try:
             invariants += asked.invariants
             for move in (asked.full.first, *asked.full.moves):
-                if (stray := asked.stray(move)) is not None:
+                stray = kept(
+                    (about, kind.name, steps, move.step), partial(asked.stray, move), lambda found: found is None
+                )
+                if stray is not None:
                     return AtSize(size, steps, tuple(invariants), stray)
                 steps += 1
         except Undecided:

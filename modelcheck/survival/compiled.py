@@ -24,7 +24,7 @@ from oneleader.modelcheck.search.checks import Options, model_of
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.survival.reference import Reference
-from oneleader.modelcheck.survival.scenarios import Answer, Scenario, Survived
+from oneleader.modelcheck.survival.scenarios import INTERRUPTED, Answer, Scenario, Survived
 from oneleader.spec.protocol import FaultKind, Protocol, Row
 
 Side = frozenset[Name]
@@ -96,7 +96,7 @@ class Native:
     def _ended(self, status: Status) -> str:
         memory = f"{self.memory_bytes / 2**20:,.0f} MiB of memory were full" if self.memory_bytes else "memory was full"
         ends = {Status.TIME: f"{self.seconds:g} s were over", Status.MEMORY: memory}
-        return ends.get(status, "interrupted")
+        return ends.get(status, INTERRUPTED)
 
     def _elections(self, sizes: tuple[int, ...]) -> Elections | None:
         """None where the model cannot be compiled. Raises Stopped."""

@@ -90,6 +90,9 @@ class Survived:
     reason: str
 
 
+INTERRUPTED = "interrupted"
+"""The reason why nothing is known after Ctrl-C."""
+
 Survives = Callable[[Protocol, tuple[int, ...], Scenario], Survived]
 """Whether a protocol with so many processes of each kind survives a scenario. Raises SpecError where a `nat` of the
 spec has no bound."""

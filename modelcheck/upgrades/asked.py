@@ -6,7 +6,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
-from oneleader.modelcheck.search.checks import Options, Watch, run_check
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.search.checks import Options, Watch
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.changing import Way
@@ -99,7 +100,7 @@ def ask(
     def looked(first: Protocol, then: Protocol, way: Way, what: str) -> Asked:
         begins(what)
         cluster = mixed(first, then, replace(world, by_old=first is new), way)
-        return Asked(cluster, run_check(cluster.protocol, cluster.check, options, watch))
+        return Asked(cluster, kept_check(cluster.protocol, cluster.check, options, watch))
 
     if stop:
         if len(new.kinds) > 1:

@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.proof.prove import Proof, Wanted, prove, text_of_clauses, with_clauses_by_hand
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.resuming.checks import kept_check
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.outcome import Limits
 from oneleader.modelcheck.upgrades.mixed import Mixed
 from oneleader.modelcheck.upgrades.renaming import Renaming, renamed
@@ -81,7 +82,9 @@ def _refuted(cluster: Mixed, clauses: dict[str, str]) -> str | None:
     """A clause that is false somewhere."""
     whole = _with(cluster, clauses)
     options = Options(Limits(seconds=EXPLORED), only=frozenset(clauses))
-    for one in run_check(whole, cluster.check, options).explorations:
+    for one in kept_check(whole, cluster.check, options).explorations:
+        if one.is_interrupted:
+            raise KeyboardInterrupt
         if one.trace is not None and one.trace.violation is not None:
             return one.trace.violation.property
     return None

@@ -161,6 +161,19 @@ def test_a_sweep_comes_to_the_same_figures(asked: tuple[str, ...]) -> None:
 
 @pytest.mark.slow
 @needs_ray
+def test_a_proof_is_the_same(tmp_path: Path) -> None:
+    def proof(*more: str) -> Any:
+        asked = "prove", "bench/elections/quorum_leader_election.elect", "--sizes", "3,any", "--json", *more
+        whole = [sys.executable, "-m", "oneleader", *asked]
+        done = subprocess.run(whole, cwd=ROOT, env=environment(), capture_output=True, timeout=600, check=False)
+        assert done.returncode == 0, done.stderr
+        return _untimed(json.loads(done.stdout))
+
+    assert proof("--on", "local", "--out", str(tmp_path / "certificate"), "--resume", str(tmp_path / "kept")) == proof()
+
+
+@pytest.mark.slow
+@needs_ray
 @needs_compiler
 def test_planted_mistakes_fare_the_same(tmp_path: Path) -> None:
     spec = tmp_path / "spec.elect"

@@ -188,7 +188,7 @@ def test_a_search_that_ended_early_is_no_answer(
     status: Status, raised: type[BaseException], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What was not found until then is not there: that would be said otherwise."""
-    run = questions.run_check
+    run = questions.kept_check
 
     def cut_short(*given: object, **named: object) -> Verdict:
         verdict = run(*given, **named)
@@ -196,6 +196,6 @@ def test_a_search_that_ended_early_is_no_answer(
         ended = replace(one, answer=Answer.UNKNOWN, outcome=replace(one.outcome, status=status), liveness=())
         return replace(verdict, explorations=(ended,))
 
-    monkeypatch.setattr(questions, "run_check", cut_short)
+    monkeypatch.setattr(questions, "kept_check", cut_short)
     with pytest.raises(raised):
         asked(case_of(KUBERNETES, SHORT), TWO_WORK)

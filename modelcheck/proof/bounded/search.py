@@ -33,6 +33,7 @@ from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, at, cell_name
 from oneleader.modelcheck.proof.encode.logic import Term
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
 from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.resuming.pieces import Piece, shortly
 from oneleader.modelcheck.semantics.model import (
     Link,
     Model,
@@ -116,7 +117,15 @@ def search(setting: Setting, limits: Limits, only: frozenset[str] | None = None,
 class _Run:
     """An unrolling and the solver that has been told of it."""
 
-    def __init__(self, unrolling: Unrolling, claims: tuple[Claim, ...], steps: tuple[StepClaim, ...], session: Session):
+    def __init__(
+        self,
+        unrolling: Unrolling,
+        claims: tuple[Claim, ...],
+        steps: tuple[StepClaim, ...],
+        session: Session,
+        about: str,
+    ):
+        self._about = about
         self.unrolling = unrolling
         self.session = session
         self._claims, self._steps = claims, steps
@@ -128,7 +137,15 @@ class _Run:
         """Whether there is a run that violates something for the first time after so many steps."""
         query = f"query@{self.moment}"
         self.session.say([f"(declare-fun {query} () Bool)\n(assert (=> {query} {self._bad}))"])
-        return self.session.ask(query, most)
+        piece = Piece[Reply]((self._about, self.moment))
+        if piece.found:
+            self.session.queries += 1
+            return piece.found[0]
+        reply = self.session.ask(query, most)
+        # Of a run from the initial state the solver's model is needed, too.
+        if reply is Reply.IMPOSSIBLE or (reply is Reply.POSSIBLE and self.unrolling.start is None):
+            piece.keep(reply)
+        return reply
 
     def next(self) -> None:
         """Goes on to runs that are one step longer, and violate nothing until then."""
@@ -206,7 +223,8 @@ class _Search:
             history = recorded(self.setting)
             claims = (*assumed(self.setting), *((history,) if history is not None else ()), *claims)
         unrolling = Unrolling(self.setting, claims, self.steps, start, symmetric=start is not None)
-        return _Run(unrolling, claims, self.steps, session)
+        about = shortly(("unrolled steps", self.solver, self.setting, self.only, start))
+        return _Run(unrolling, claims, self.steps, session, about)
 
     def _outcome(self, ended: Ended, *, trace: Trace | None = None, k: int | None = None, reason: str = "") -> Outcome:
         queries = sum(session.queries for session in self.sessions)

@@ -232,24 +232,27 @@ def _refutations(
     left_out: dict[str, str] = {}
     if goals:
         tell(f"{size.description}: refuting {len(goals)} goals propositionally, for the certificate")
-    every = forked(lambda index: _refuted(setting, *goals[index][1:]), range(len(goals)))
+    named = {name: (title, one) for name, title, one in goals}
+    about = "a refutation", setting, proof.clauses, size.uses, contents.clauses
+    every = forked(lambda name: _refuted(setting, *named[name], contents), [name for name, _, _ in goals], about)
     for (name, _, _), made in zip(goals, every, strict=True):
         if isinstance(made, str):
             left_out[name] = made
             continue
-        text, steps = made
+        refuted[name], text, steps = made
         place = f"{folder_of(proof.without)}{label(size.size)}/{name}"
         files[f"{place}.drup"] = steps
         if contents.clauses:
             files[f"{place}.cnf"] = text
-        refuted[name] = digest(text)
     if refuted:
         tell(f"{size.description}: {len(refuted)} of {len(refuted) + len(left_out)} goals refuted propositionally, too")
     return refuted, left_out
 
 
-def _refuted(setting: Setting, title: str, obligation: Obligation) -> tuple[bytes, bytes] | str:
-    """The clauses of a goal and a refutation of them, or why there is none."""
+def _refuted(
+    setting: Setting, title: str, obligation: Obligation, contents: Contents
+) -> tuple[str, bytes, bytes] | str:
+    """The hash of the clauses of a goal, these where they are wanted, and a refutation; or why there is none."""
     try:
         clauses, meaning = clauses_of(setting, obligation)
     except Unprovable as problem:
@@ -257,7 +260,8 @@ def _refuted(setting: Setting, title: str, obligation: Obligation) -> tuple[byte
     steps = refute(clauses)
     if steps is None:
         return "its clauses can be satisfied: instances with more numbers would be needed"
-    return write_dimacs(clauses, (title, *meaning)).encode(), write_drup(steps).encode()
+    text = write_dimacs(clauses, (title, *meaning)).encode()
+    return digest(text), text if contents.clauses else b"", write_drup(steps).encode()
 
 
 def report_of(manifest: dict[str, Any]) -> str:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import repeat
 from pathlib import Path
 
 from oneleader.modelcheck.proof.certify.certificate import digest, propositional
@@ -16,7 +17,8 @@ from oneleader.modelcheck.proof.discharge import File, files_of
 from oneleader.modelcheck.proof.encode.obligations import Obligation
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
 from oneleader.modelcheck.proof.parallel import forked, workers
-from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_proofs
+from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_proofs, cvc5_version
+from oneleader.modelcheck.resuming.pieces import each_kept
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import NoText, read_text
 
@@ -121,11 +123,16 @@ def _answers(name: str, rebuilt: Sequence[File], solving: Solving) -> list[Answe
     """What cvc5 says of obligations. The texts rebuilt are what is asked: whatever the folder holds, these are the
     obligations."""
     ask = _without_proofs if solving.proofs is None else cvc5_proofs
+    about, texts = (cvc5_version(), solving.proofs is None), [one.text for one in rebuilt]
     with workers(solving.processes) as pool:
-        found = list(pool.map(ask, [one.text for one in rebuilt], [solving.seconds] * len(rebuilt)))
+        found = list(each_kept(about, texts, lambda left: pool.map(ask, left, repeat(solving.seconds)), _is_decided))
     if solving.proofs is not None:
         _keep(solving.proofs / name, rebuilt, found)
     return found
+
+
+def _is_decided(answers: Answers) -> bool:
+    return all(answer in (UNSAT, "sat") for answer, _ in answers)
 
 
 def _without_proofs(text: str, seconds: float) -> Answers:
@@ -182,10 +189,13 @@ def _refutations(folder: Path, listed: Sequence[str], group: Group, size: Claime
     wrong += [f"/{one}.drup refutes no goal of this spec" for one in sorted(set(expected) - set(known))]
     checked = sorted(set(expected) & set(known))
 
-    def check_one(goal: str) -> list[str]:
-        return list(_wrong_refutation(folder / f"{goal}.drup", setting, *known[goal], expected[goal]))
+    def check_one(claimed: tuple[str, str, str]) -> list[str]:
+        goal, clauses, _ = claimed
+        return list(_wrong_refutation(folder / f"{goal}.drup", setting, *known[goal], clauses))
 
-    found = forked(check_one, checked)
+    claims = [(goal, expected[goal], digest(_text(folder / f"{goal}.drup").encode())) for goal in checked]
+    about = "a refutation is checked", setting, group.told.invariant, size.uses
+    found = forked(check_one, claims, about, lambda problems: not problems)
     wrong += [f"/{goal}{problem}" for goal, problems in zip(checked, found, strict=True) for problem in problems]
     return _Refuted(sum(not problems for problems in found), tuple(wrong))
 

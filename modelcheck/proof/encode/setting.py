@@ -8,7 +8,7 @@ uninterpreted sort, numbers are a total order with a successor, and quorums are 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from itertools import count
 from typing import TYPE_CHECKING, assert_never
@@ -176,6 +176,10 @@ class Setting:
     matches_messages: bool = True
     """Whether messages that carry sets are spoken of as far as formulas speak of them. In certificates of the first
     release all are gone through."""
+
+    def __getstate__(self) -> dict[str, object]:
+        """Without what is cached: formulas mean nothing in another process."""
+        return {one.name: getattr(self, one.name) for one in fields(self)}
 
     def is_goal(self, name: str) -> bool:
         return self.goals is None or name in self.goals

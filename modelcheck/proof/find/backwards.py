@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.find.deadline import Deadline
 from oneleader.modelcheck.proof.find.houdini import ANYWHERE, Search, inductive_in_all, is_hard, widen
 from oneleader.modelcheck.proof.find.pool import Pool, Truths, truths
 from oneleader.modelcheck.proof.solvers import solved
+from oneleader.modelcheck.resuming.pieces import Piece, now_and_then
 from oneleader.modelcheck.semantics.properties import FAILURE
 
 Tell = Callable[[str], None]
@@ -34,6 +35,19 @@ Place = tuple[int, int]
 """A search, and a case of it."""
 Aim = int | str
 """What is to be shown: a clause by its number, or a property of steps by its name."""
+
+
+@dataclass(frozen=True)
+class SoFar:
+    """What changes in a chain, and the clauses of its pool that are `closed`."""
+
+    tried: set[int]
+    wanted: list[int]
+    placed: dict[int, int]
+    waiting: list[Aim]
+    used: dict[tuple[Aim, Place], frozenset[int]]
+    states: int
+    closed: list[int]
 
 
 @dataclass
@@ -57,26 +71,44 @@ class Chain:
     def __post_init__(self) -> None:
         self.rows = [self.pool.rows(search) for search in self.searches]
 
-    def show(self, first: Iterable[int], tell: Tell) -> None:
-        """Looks for clauses with which the `first` ones, and the properties of steps, are inductive. Raises
-        OutOfTime."""
+    def show(self, first: Iterable[int], tell: Tell, about: str = "") -> None:
+        """Looks for clauses with which the `first` ones, and the properties of steps, are inductive. How far
+        it has come is kept as a piece `about` this. Raises OutOfTime."""
         goals = self.searches[0].goals
         properties = set(first)
         self.wanted = dict.fromkeys(sorted(properties))
         self.waiting.extend(name for name in goals if any(at != ANYWHERE for at, _ in goals[name]))
         self.waiting.extend(self.wanted)
-        while self.waiting and properties <= self.wanted.keys():
-            aim = self.waiting.popleft()
-            for at, search in enumerate(self.searches):
-                for number in range(len(search.cases)):
-                    if isinstance(aim, int) and aim not in self.wanted:
-                        break  # it was given up
-                    if (aim, (at, number)) not in self.used:
-                        self._show(aim, (at, number), tell)
+        piece = Piece[SoFar]((about, "so far"))
+        if piece.found:
+            self._go_on_from(piece.found[0])
+        with now_and_then(piece, self._so_far) as reached:
+            while self.waiting and properties <= self.wanted.keys():
+                reached()
+                aim = self.waiting.popleft()
+                for at, search in enumerate(self.searches):
+                    for number in range(len(search.cases)):
+                        if isinstance(aim, int) and aim not in self.wanted:
+                            break  # it was given up
+                        if (aim, (at, number)) not in self.used:
+                            self._show(aim, (at, number), tell)
         lost = [self.searches[0].candidates[one] for one in sorted(properties - self.wanted.keys())]
         names = ", ".join(one.name for one in lost if isinstance(one, Claim))
         ended = f"no clause keeps {names}" if lost else f"{len(self.wanted)} clauses are wanted, and shown"
         tell(f"{self.states} states looked at; {ended}")
+
+    def _so_far(self) -> SoFar:
+        placed, used = dict(self.placed), dict(self.used)
+        return SoFar(
+            set(self.tried), list(self.wanted), placed, list(self.waiting), used, self.states, self.pool.closed
+        )
+
+    def _go_on_from(self, before: SoFar) -> None:
+        for search in self.searches:
+            widen(search, [self.pool.clauses[at] for one, at in before.placed.items() if one not in self.placed])
+        self.tried, self.wanted, self.placed = before.tried, dict.fromkeys(before.wanted), before.placed
+        self.waiting, self.used, self.states = deque(before.waiting), before.used, before.states
+        self.pool.open[before.closed] = False
 
     def ease(self) -> None:
         """Looks for further inductive clauses, so that the properties follow without any that says that there is a

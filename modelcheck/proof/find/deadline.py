@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 
 
@@ -15,6 +16,10 @@ class Deadline:
     """`at` is a time of `time.monotonic`, which is the same in all processes of a machine."""
 
     at: float = float("inf")
+
+    def __reduce__(self) -> tuple[Callable[[float], Deadline], tuple[float]]:
+        """Another machine is told how much time is left."""
+        return within, (self.at - time.monotonic(),)
 
     @property
     def is_over(self) -> bool:

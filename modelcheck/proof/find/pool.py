@@ -45,6 +45,11 @@ class Pool:
             self._places.append(np.array(of, dtype=np.int32))
             self._columns.append(_columns(atoms, chosen))
 
+    @property
+    def closed(self) -> list[int]:
+        """The places of those that are not open."""
+        return [int(at) for at in np.flatnonzero(~self.open)]
+
     def every_atom(self) -> Iterator[Candidate]:
         """Clauses of one literal each, with every literal that is in some clause."""
         for shape, atoms in self.parts:

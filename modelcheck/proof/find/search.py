@@ -7,13 +7,15 @@ thrown away there, and the search goes on with the rest.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
+from oneleader.modelcheck.proof import parallel
 from oneleader.modelcheck.proof.encode.claims import Claim, assumed, declared, of_expression, recorded
 from oneleader.modelcheck.proof.encode.obligations import properties_of
 from oneleader.modelcheck.proof.encode.setting import Setting, Unprovable
-from oneleader.modelcheck.proof.find.atom import sample_of
+from oneleader.modelcheck.proof.find.atom import Literal, sample_of
 from oneleader.modelcheck.proof.find.backings import backings_of
 from oneleader.modelcheck.proof.find.backwards import Chain
 from oneleader.modelcheck.proof.find.candidates import Candidate, candidates_of, is_in_order, rows_of, shapes_of, weaker
@@ -23,11 +25,12 @@ from oneleader.modelcheck.proof.find.lacking import Lacking, lacking
 from oneleader.modelcheck.proof.find.nearness import near, spoken_of
 from oneleader.modelcheck.proof.find.pool import Pool
 from oneleader.modelcheck.proof.find.sampled_states import beginnings_of, walks
-from oneleader.modelcheck.proof.parallel import forked
+from oneleader.modelcheck.resuming.pieces import is_keeping, kept, shortly
 from oneleader.modelcheck.semantics.evaluate import evaluate, scope_of
 from oneleader.spec.lint import nodes
 from oneleader.spec.protocol import (
     IN_EVERY_STATE,
+    Expression,
     Network,
     Underway,
 )
@@ -139,22 +142,28 @@ def _settled(
     """What is inductive of some clauses. The sizes at which something turned out not to be are added to `sizes`."""
     candidates = (*_given(settings[SIZES[0]]), *tried)
     alive = set(range(len(candidates)))
-    searches = _searches(settings, sizes, candidates, until)
-    while True:
-        until.check()
+    searches: list[Search] = []
+
+    def looked_at() -> tuple[set[int], set[int], tuple[str, ...]]:
         # What is needed at other sizes may need more than itself here.
-        needed, left, unproved = _needed_at(searches, alive, tell, until)
+        searches.extend(_searches(settings, sizes[len(searches) :], candidates, until))
+        until.check()
+        return _needed_at(tuple(searches), alive, tell, until)
+
+    while True:
+        about = "what is inductive", settings, sizes, _said(candidates), alive
+        needed, left, unproved = kept(about, looked_at, lambda _: not until.is_over)
         if unproved and may_weaken:
             may_weaken = False
-            dropped, kept = (
+            dropped, held = (
                 [one for one in map(candidates.__getitem__, some) if isinstance(one, Candidate)]
                 for some in (sorted(alive - left), sorted(left))
             )
-            if more := weaker(dropped, kept, WEAKENED):
+            if more := weaker(dropped, held, WEAKENED):
                 tell(f"{', '.join(unproved)}: not implied; trying {len(more)} weaker clauses")
                 candidates = (*candidates, *more)
                 alive = set(range(len(candidates)))  # what was thrown away may hold together with a weaker one
-                searches = _searches(settings, sizes, candidates, until)
+                searches.clear()
                 continue
         alive = left
         chosen = tuple(candidates[index] for index in sorted(needed))
@@ -165,23 +174,49 @@ def _settled(
         if failed is None:
             return found
         sizes.append(failed)
-        searches += _searches(settings, [failed], candidates, until)
+
+
+def _said(clauses: Sequence[Candidate | Claim]) -> list[object]:
+    """Clauses as mere data, for a piece of work to be about."""
+    return [
+        (one.name, one.expression)
+        if isinstance(one, Claim)
+        else (one.shape.variables, [(atom.expression, sign) for atom, sign in one.parts])
+        for one in clauses
+        if is_keeping()
+    ]
 
 
 def _wanted(
     settings: dict[int, Setting], sizes: list[int], claims: list[Claim], pool: Pool, tell: Tell, until: Deadline
 ) -> list[Candidate | Claim]:
     """Of very many clauses those that the properties rest on, and others that are inductive with them."""
+    about = shortly(("what is wanted", settings, sizes, _said((*claims, *pool.clauses)), pool.closed))
+    work = partial(_chained, settings, sizes, claims, pool, tell, until, about)
+    found, closed = kept(about, lambda: (_bare(work()), pool.closed), among=pool.clauses)
+    pool.open[closed] = False
+    return list(_made(settings[SIZES[0]], found))
+
+
+def _chained(
+    settings: dict[int, Setting],
+    sizes: list[int],
+    claims: list[Claim],
+    pool: Pool,
+    tell: Tell,
+    until: Deadline,
+    about: str,
+) -> list[Candidate | Claim]:
     given = _given(settings[SIZES[0]])
     short = [at for at in range(min(SHORT, len(pool.clauses))) if pool.open[at]]
     candidates: tuple[Candidate | Claim, ...] = (*given, *claims, *(pool.clauses[at] for at in short))
     # Every atom is in some clause that the solvers know, so that others can be added later.
     searches = _searches(settings, sizes, (*candidates, *pool.every_atom()), until)
-    free = inductive_in_all(searches, set(range(len(candidates))))
+    free = kept((about, "at once"), lambda: inductive_in_all(searches, set(range(len(candidates)))))
     tell(f"of {len(candidates)} short clauses {len(free)} are inductive; {len(pool.clauses)} others are at hand")
     chain = Chain(searches, pool, until, free, set(range(len(candidates))) - free)
     chain.placed = dict(zip(range(len(given) + len(claims), len(candidates)), short, strict=True))
-    chain.show([at for at, claim in enumerate(given) if claim.name in searches[0].goals], tell)
+    chain.show([at for at, claim in enumerate(given) if claim.name in searches[0].goals], tell, about)
     chain.ease()
     found = inductive_in_all(searches, {*chain.wanted, *chain.free})  # some are not, where a property was given up
     needed = [_needed(search, found) for search in searches]
@@ -198,7 +233,7 @@ def _searches(
     until: Deadline,
 ) -> tuple[Search, ...]:
     return tuple(
-        search_of(one, assumed(one), _moved(one, candidates), any_quorums=size == SIZES[0], until=until)
+        search_of(one, assumed(one), _made(one, _bare(candidates)), any_quorums=size == SIZES[0], until=until)
         for size, one in ((size, settings[size]) for size in sizes)
     )
 
@@ -206,12 +241,15 @@ def _searches(
 def _first_failure(settings: dict[int, Setting], chosen: tuple[Candidate | Claim, ...], tell: Tell) -> int | None:
     """The first size at which some clauses are not an inductive set."""
 
-    def kept(size: int) -> int:
+    bare = _bare(chosen)
+
+    def held(size: int) -> int:
         setting = settings[size]
-        return len(strongest(search_of(setting, assumed(setting), _moved(setting, chosen))))
+        return len(strongest(search_of(setting, assumed(setting), _made(setting, bare))))
 
     sizes = tuple(size for size in (2, *SIZES[1:]) if size in settings)
-    counts = dict(zip(sizes[::-1], forked(kept, sizes[::-1]), strict=True))
+    about = "how many are inductive", settings, _said(chosen)
+    counts = dict(zip(sizes[::-1], parallel.anywhere(held, sizes[::-1], about), strict=True))
     for size in sizes:
         tell(f"of {len(chosen)} clauses {counts[size]} are inductive with {size}")
     return next((size for size in sizes if counts[size] < len(chosen)), None)
@@ -239,19 +277,26 @@ def _candidates(
         return [rows_of(s, few if len(s.processes) > 2 else samples, counts) for s in shapes], held
 
     _ = [shape.renamings for shape in shapes]  # once, for all
-    by_size = forked(looked_at, sorted(settings, reverse=True))
+    about = shortly(
+        (settings, [_said([Candidate(one, ((at, True),)) for at in range(len(one.atoms))]) for one in shapes])
+    )
+    by_size = parallel.anywhere(looked_at, sorted(settings, reverse=True), ("samples", about, effort, backings))
     found: list[Candidate | Claim] = [
         of_expression(first, f"{BACKED}{number}", expression, None)
         for number, expression in enumerate(backings)
         if all(held[number] for _, held in by_size)
     ]
-    for index, shape in enumerate(shapes):
+    rows = [sorted(set().union(*(of[index] for of, _ in by_size))) for index in range(len(shapes))]
+
+    def unrefuted(index: int) -> list[tuple[Literal, ...]]:
         until.check()
-        rows = set().union(*(rows[index] for rows, _ in by_size))
-        more = candidates_of(shape, sorted(rows), until)
+        return [one.literals for one in candidates_of(shapes[index], rows[index], until)]
+
+    by_shape = parallel.anywhere(unrefuted, range(len(shapes)), ("candidates", about, effort))
+    for shape, seen, more in zip(shapes, rows, by_shape, strict=True):
         if shape.atoms:
-            tell(f"{len(more)} candidates over {len(shape.atoms)} atoms, refuted by none of {len(rows)} samples")
-        found += more
+            tell(f"{len(more)} candidates over {len(shape.atoms)} atoms, refuted by none of {len(seen)} samples")
+        found += (Candidate(shape, literals) for literals in more)
     return found
 
 
@@ -288,13 +333,18 @@ def _given(setting: Setting) -> list[Claim]:
     return [*([history] if history is not None else []), *own, *standard]
 
 
-def _moved(setting: Setting, clauses: tuple[Candidate | Claim, ...]) -> tuple[Candidate | Claim, ...]:
-    """Claims are made for one setting; the same ones for another."""
+Bare = Candidate | tuple[str, Expression | None]
+
+
+def _bare(clauses: Sequence[Candidate | Claim]) -> tuple[Bare, ...]:
+    """Claims are made for one setting, in one process; what they are made from."""
+    return tuple((one.name, one.expression) if isinstance(one, Claim) else one for one in clauses)
+
+
+def _made(setting: Setting, clauses: tuple[Bare, ...]) -> tuple[Candidate | Claim, ...]:
     known = {claim.name: claim for claim in _given(setting)}
     return tuple(
-        (known.get(one.name) or of_expression(setting, one.name, one.expression, None))  # type: ignore[arg-type]
-        if isinstance(one, Claim)
-        else one
+        one if isinstance(one, Candidate) else known.get(one[0]) or of_expression(setting, *one, None)  # type: ignore[arg-type]
         for one in clauses
     )
 
@@ -335,18 +385,18 @@ def _thinned(searches: tuple[Search, ...], needed: set[int], unproved: tuple[str
         size = sum(1 for _ in nodes(one.expression)) if one.expression is not None else 0
         return int(one.name.startswith(BACKED)), size, owner
 
-    kept = set(needed)
+    left = set(needed)
     for owner in sorted(needed, key=weight, reverse=True):
         if until.is_over:
             break
-        if owner in kept:
+        if owner in left:
             try:
-                rest = inductive_in_all(searches, kept - {owner})
+                rest = inductive_in_all(searches, left - {owner})
             except OutOfTime:
                 break
             if all(_is_proved(search, goal, rest) for search in searches for goal in goals):
-                kept = rest
-    return kept
+                left = rest
+    return left
 
 
 def _is_proved(search: Search, goal: str, among: set[int]) -> bool:

@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
-from itertools import count
 
 from oneleader.modelcheck.proof.find.deadline import Deadline
 from oneleader.modelcheck.proof.find.facts.fact import Form
@@ -67,6 +66,19 @@ class Place:
     name: str
 
 
+@dataclass(frozen=True)
+class SoFar:
+    """What changes in a chain: how many `worlds` it has, and what was `learned` of each frame."""
+
+    worlds: int
+    tried: dict[Part, int]
+    used: dict[Aim, dict[Place, tuple[Part, ...]]]
+    shown: set[Aim]
+    states: int
+    numbered: int
+    learned: list[bytes]
+
+
 @dataclass
 class Chain:
     """`tried` is what may be supposed, the oldest with the lowest number; `used` says with what it was shown that a
@@ -81,7 +93,20 @@ class Chain:
     used: dict[Aim, dict[Place, tuple[Part, ...]]] = field(default_factory=dict)
     shown: set[Aim] = field(default_factory=set)
     states: int = 0
-    numbers: Iterator[int] = field(default_factory=count)
+    numbered: int = 0
+    """So many clauses have been supposed."""
+
+    def so_far(self) -> SoFar:
+        used = {aim: dict(places) for aim, places in self.used.items()}
+        learned = [one.learned for one in self.smallest.values()]
+        return SoFar(len(self.worlds), dict(self.tried), used, set(self.shown), self.states, self.numbered, learned)
+
+    def go_on_from(self, before: SoFar) -> None:
+        """Once it has as many worlds."""
+        self.tried, self.used, self.shown = before.tried, before.used, before.shown
+        self.states, self.numbered = before.states, before.numbered
+        for one, learned in zip(self.smallest.values(), before.learned, strict=True):
+            one.recall(learned)
 
     def wanted(self) -> list[Aim]:
         """The goals, what they rest on, what that rests on, and so on."""
@@ -102,11 +127,14 @@ class Chain:
         self.worlds.append(world)
         self.shown.clear()
 
-    def show(self) -> Goal | None:
-        """Goes on until all that is wanted is shown, or a goal cannot be: that one. Raises OutOfTime."""
+    def show(self, reached: Callable[[], None]) -> Goal | None:
+        """Goes on until all that is wanted is shown, or a goal cannot be: that one. It says when it has `reached` a
+        place to go on from. Raises OutOfTime."""
         while aim := next((one for one in self.wanted() if one not in self.shown), None):
+            reached()
             if not self._show(aim) and isinstance(aim, Goal):
                 return aim
+        reached()
         return None
 
     def thin(self) -> None:
@@ -181,7 +209,9 @@ class Chain:
         frames = (of for frame, of in self.smallest.items() if weight(Clause(frame, (0,)))[0] <= rank)
         refuted = (one for of in frames for one in of.excluding(tables, OF_A_FRAME))
         found = [one for one in refuted if weight(one)[0] <= rank and one not in self.tried]
-        self.tried |= {one: next(self.numbers) for one in sorted(found, key=weight)[:AT_ONCE]}
+        new = sorted(found, key=weight)[:AT_ONCE]
+        self.tried |= {one: number for number, one in enumerate(new, self.numbered)}
+        self.numbered += len(new)
         return bool(found)
 
     def _give_up(self, world: Questions, model: Truths, aim: Part) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import goals_of, properties_of, step_goals_of
@@ -13,7 +14,7 @@ from oneleader.modelcheck.proof.find.atom import Sample, sample_of
 from oneleader.modelcheck.proof.find.deadline import Deadline
 from oneleader.modelcheck.proof.find.facts import lemmas
 from oneleader.modelcheck.proof.find.facts.any_quorums import unsettled
-from oneleader.modelcheck.proof.find.facts.chain import Chain, Tell
+from oneleader.modelcheck.proof.find.facts.chain import Chain, SoFar, Tell
 from oneleader.modelcheck.proof.find.facts.fact import LARGEST, tables_of
 from oneleader.modelcheck.proof.find.facts.frames import frames_of
 from oneleader.modelcheck.proof.find.facts.long_walks import long_walks
@@ -21,7 +22,8 @@ from oneleader.modelcheck.proof.find.facts.questions import Goal, Part, Question
 from oneleader.modelcheck.proof.find.facts.small_world import World
 from oneleader.modelcheck.proof.find.facts.smallest import Smallest
 from oneleader.modelcheck.proof.find.sampled_states import beginnings_of
-from oneleader.modelcheck.proof.parallel import forked
+from oneleader.modelcheck.proof.parallel import anywhere
+from oneleader.modelcheck.resuming.pieces import Piece, kept, now_and_then, shortly
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import State
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM
@@ -65,16 +67,35 @@ def related(settings: Mapping[int, Setting], singletons: frozenset[str], tell: T
     goals = [one.name for one in goals_of(first) if one.name in names] + [one.name for one in step_goals_of(first)]
     numbered = {one: at - len(tried) for at, one in enumerate(tried)}
     chain = Chain(smallest, numbered, [*map(Goal, goals), Goal(FAILURE)], until, tell)
+    about, among = shortly(("facts", settings, singletons, tuple(smallest), tried)), (*smallest, *tried)
+    work = partial(_chained, chain, settings, singletons, by_size, Piece[SoFar]((about, "so far"), among))
+    return kept(about, work, among=among)
+
+
+def _chained(
+    chain: Chain,
+    settings: Mapping[int, Setting],
+    singletons: frozenset[str],
+    by_size: Mapping[int, list[Sample]],
+    piece: Piece[SoFar],
+) -> Related | None:
     for size in (size for size in SIZES if size in settings):
         most = min(max((NUMBERS[0], *(number for one in by_size[size] for number in one.numbers))), NUMBERS[1])
         chain.add(Questions(World(unsettled(settings[size], singletons), most)))
-        if (lost := chain.show()) is not None:
-            tell(f"{chain.states} states looked at; no clause keeps {lost.name}")
+        for before in piece.found:
+            if len(chain.worlds) == before.worlds:
+                chain.go_on_from(before)
+        if any(len(chain.worlds) < before.worlds for before in piece.found):
+            continue
+        with now_and_then(piece, chain.so_far) as reached:
+            lost = chain.show(reached)
+        if lost is not None:
+            chain.tell(f"{chain.states} states looked at; no clause keeps {lost.name}")
             return None
         if size != SIZES[1]:
             chain.thin()
     found = _result(chain)
-    tell(f"{chain.states} states looked at; {len(found.parts)} clauses are wanted, and shown")
+    chain.tell(f"{chain.states} states looked at; {len(found.parts)} clauses are wanted, and shown")
     return found
 
 
@@ -87,7 +108,7 @@ def _samples(settings: Mapping[int, Setting]) -> dict[int, list[Sample]]:
     sizes = sorted(settings, key=lambda size: -STEPS[size])
     return {
         size: [sample_of(model, state) for model, some in zip(models[size], states, strict=True) for state in some]
-        for size, states in zip(sizes, forked(walked, sizes), strict=True)
+        for size, states in zip(sizes, anywhere(walked, sizes, ("long walks", settings)), strict=True)
     }
 
 

@@ -6,6 +6,8 @@ weaker ones that take its place are there at once.
 
 from __future__ import annotations
 
+import zlib
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -32,6 +34,7 @@ class Smallest:
         differ = self._weaker != self._stronger
         self._weaker, self._stronger = self._weaker[differ], self._stronger[differ]
         self._clauses: Places | None = None
+        self._learned: bytes | None = None
 
     def learn(self, tables: Tables) -> None:
         """Some states are to satisfy every clause."""
@@ -44,7 +47,19 @@ class Smallest:
         for at, plain in enumerate(self._plain):
             some = rows[rows[:, plain] > 0]
             self._refuted[at] |= some.T @ some > 0
-        self._clauses = None
+        self._clauses = self._learned = None
+
+    @property
+    def learned(self) -> bytes:
+        """All that it knows of states."""
+        if self._learned is None:
+            self._learned = zlib.compress(np.packbits(self._refuted).tobytes(), 1)
+        return self._learned
+
+    def recall(self, learned: bytes) -> None:
+        bits = np.unpackbits(np.frombuffer(zlib.decompress(learned), dtype=np.uint8), count=self._refuted.size)
+        self._refuted = bits.astype(np.bool_).reshape(self._refuted.shape)
+        self._clauses, self._learned = None, learned
 
     def holds(self, clause: Clause) -> bool:
         """Whether no state has refuted it."""

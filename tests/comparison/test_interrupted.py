@@ -1,0 +1,19 @@
+"""Ctrl-C ends a comparison, and is no answer about a size."""
+
+import pytest
+
+from oneleader.comparison import sizes
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.survival.scenarios import INTERRUPTED, Answer, Survived
+from oneleader.spec.shipped import shipped
+from oneleader.spec.typecheck import load
+
+
+def test_while_it_is_found_out_what_is_survived(monkeypatch):
+    def survives(_protocol, _sizes, scenario):
+        return Survived(scenario, Answer.UNKNOWN, (), 0, 0.0, INTERRUPTED)
+
+    monkeypatch.setattr(sizes, "explored", lambda *_: None)
+    raft = load(shipped()["raft"])[0]
+    with pytest.raises(KeyboardInterrupt):
+        sizes.of_size(raft, raft.checks[0].rows[0], 2, None, survives, Options(), lambda _: None)

@@ -1,0 +1,39 @@
+"""Ctrl-C ends a proof, wherever it comes."""
+
+import os
+import signal
+from pathlib import Path
+from threading import Timer
+
+import pytest
+
+from oneleader.commands import prove
+from oneleader.commands.options.checking import ProveOptions
+from oneleader.modelcheck.proof.solvers import asking, z3_answers
+from oneleader.modelcheck.search import checks
+
+HOLES = 30
+PIGEONS = [f"pigeon{number}" for number in range(HOLES + 1)]
+ENDLESS = "".join(f"(declare-const {one} Int)(assert (< 0 {one} {HOLES + 1}))" for one in PIGEONS)
+ENDLESS += f"(assert (distinct {' '.join(PIGEONS)}))(check-sat)"
+
+
+@pytest.mark.slow
+def test_while_z3_is_asked() -> None:
+    def ask() -> None:
+        with asking(1) as pool:
+            Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
+            pool.submit(z3_answers, ENDLESS, 60).result()
+
+    with pytest.raises(KeyboardInterrupt):
+        ask()
+
+
+def test_while_the_checks_are_explored(monkeypatch: pytest.MonkeyPatch) -> None:
+    def pressed(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(checks, "engine_for", pressed)
+    monkeypatch.setattr(prove, "require_solvers", lambda: pytest.fail("it goes on"))
+    with pytest.raises(KeyboardInterrupt):
+        prove.run(ProveOptions(Path("raft"), quiet=True))
