@@ -1,7 +1,9 @@
-"""What is to be seen in a state, as C: `model_features`. By it walk.c tells a rare state from a common one.
+"""What is to be seen in a state, as C. By `model_features` walk.c tells a rare state from a common one, and by
+`model_amounts` one sort of step from another.
 
 How each process stands, whoever it is, and how any two stand together, and to each other: a leader with two votes, a
-leader and a candidate that has one of them; and what is under way between them, where a link has few messages. A set of
+leader and a candidate that has one of them; and what is under way between them, where a link has few messages. Two of
+different kinds are seen with what they have under way to a third kind: a client and its lock, with a write. A set of
 all that was ever sent is left out: it only grows."""
 
 from __future__ import annotations
@@ -39,6 +41,7 @@ def features(layout: Layout) -> str:
     return "\n\n".join(
         [
             f"#define MODEL_FEATURES {total + total * (total - 1) // 2}",
+            _amounts(layout),
             *(_look(layout, index) for index in range(len(kinds))),
             *(_towards(layout, a, b) for a in range(len(kinds)) for b in range(len(kinds))),
             "static void model_features(const uint64_t *state, uint64_t *out)\n{\n"
@@ -57,6 +60,37 @@ def _blocks(layout: Layout, index: int) -> Iterator[Block]:
     for block in layout.rows[index].blocks.values():
         if block.width and not block.name.startswith(LEFT_OUT):
             yield block
+
+
+def _amounts(layout: Layout) -> str:
+    """How much there is of each variable, clock and sort of link, of all processes together."""
+    lines = []
+    for index, size in enumerate(layout.model.sizes):
+        for block in _blocks(layout, index):
+            value = get(block, f"({_row(layout, index, 'i')})", "key")
+            match block.content:
+                case Plain():
+                    pass
+                case ProcessCode(_, first) if not first:
+                    continue  # it always names one
+                case ProcessCode() | MessageCode():
+                    value = f"{value} != 0"
+                case Members():
+                    value = f"(uint64_t)__builtin_popcountll({value})"
+                case _:
+                    assert_never(block.content)
+            lines.append(
+                f"    sum = 0;\n    for (int64_t i = 0; i < {size}; i++)\n"
+                f"        for (uint64_t key = 0; key < {block.count}; key++)\n            sum += {value};\n"
+                "    *out++ = sum;"
+            )
+    return (
+        f"#define MODEL_AMOUNTS {len(lines)}\n"
+        "static void model_amounts(const uint64_t *state, uint64_t *out)\n{\n"
+        "    uint64_t rows[ROW_WORDS], sum;\n    unpack(state, rows);\n    (void)out; (void)sum;\n"
+        + "\n".join(lines)
+        + "\n}"
+    )
 
 
 def _look(layout: Layout, index: int) -> str:
@@ -96,6 +130,11 @@ def _towards(layout: Layout, a: int, b: int) -> str:
     lines = []
     for block in _blocks(layout, a):
         if isinstance(block.content, MessageCode):
+            if a != b and block.content.receiver not in (kinds[a].name, kinds[b].name):
+                lines.append(
+                    f"    for (uint64_t key = 0; key < {block.count}; key++)\n"
+                    f"        h += multiply_mix({get(block, 'row', 'key')}, UINT64_C(0x8ebc6af09c88c6e3));"
+                )
             if block.content.receiver == kinds[b].name:
                 cells = (f"other * {layout.model.channel} + {place}" for place in range(layout.model.channel))
                 lines += [f"    h = h * 1009 + {get(block, 'row', cell)};" for cell in cells]

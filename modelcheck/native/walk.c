@@ -1,10 +1,12 @@
-/* Random walks over packed states, for models that are too large to be searched. Follows search.c; asks of a model, too:
+/* Random walks over packed states, for models that are too large to be searched. Follows taste.c; asks of a model, too:
  *   MODEL_FEATURES                how many things are to be seen in a state
  *   model_features(state, out)    a hash of each of them: how a process stands, and how two of them stand together
  *
- * A walk begins where something rare was seen, by the shortest way there that is known. Walks are taken in rounds: all
- * of a round know what was seen before it and nothing of each other, and are looked at in their order when it ends. So
- * what is found depends on the seed alone, not on the number of threads, except when a limit ends a round early.
+ * A walk begins where something rare was seen, by the shortest way there that is known.
+ *
+ * Walks are taken in rounds: all of a round know what was seen before it and nothing of each other, and are looked at
+ * in their order when it ends. So what is found depends on the seed alone, not on the number of threads, except when a
+ * limit ends a round early.
  */
 #define ROUND 64       /* walks */
 #define LONGEST 64     /* steps of a walk from where it begins */
@@ -52,6 +54,7 @@ struct walker {
     struct search *lists;
     uint64_t *listed;
     uint32_t *steps;
+    struct offer *offers; /* one for each that is listed */
     uint64_t room;
 };
 
@@ -78,19 +81,6 @@ struct walks {
     uint8_t witnessed[ARRAY(MODEL_PROPERTIES)];
     uint64_t *way; /* to what is violated */
 };
-
-static inline uint64_t chance(uint64_t *seed)
-{
-    uint64_t z = *seed += UINT64_C(0x9e3779b97f4a7c15);
-    z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
-    return z ^ z >> 31;
-}
-
-static inline uint64_t below(uint64_t *seed, uint64_t count)
-{
-    return (uint64_t)(((unsigned __int128)chance(seed) * count) >> 64);
-}
 
 static inline struct place *place_of(struct walks *s, uint64_t feature) { return s->places + (feature & s->place_mask); }
 
@@ -149,7 +139,10 @@ static uint64_t list(struct walker *walker, const uint64_t *state)
         uint32_t *steps = realloc(walker->steps, room * sizeof *steps);
         if (steps)
             walker->steps = steps;
-        if (!listed || !steps)
+        struct offer *offers = realloc(walker->offers, room * sizeof *offers);
+        if (offers)
+            walker->offers = offers;
+        if (!listed || !steps || !offers)
             return UINT64_MAX;
         walker->room = room;
     }
@@ -191,6 +184,7 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
     const struct node *from = s->nodes + l->begin;
     copy_state(l->states, from->state);
     const uint32_t longest = 8u << below(&seed, 4), curious = (uint32_t)below(&seed, 4);
+    const struct taste taste = taste_drawn(&seed);
     while (l->length < longest && from->depth + l->length < s->options.max_depth && !atomic_load(&s->stop)) {
         if (atomic_load_explicit(&s->cancel, memory_order_relaxed))
             atomic_store(&s->stop, CANCELLED);
@@ -209,11 +203,12 @@ static void walk(struct walker *walker, struct walked *l, uint64_t number)
         }
         if (count == 0)
             return;
-        uint64_t chosen = below(&seed, count);
+        weigh(&taste, state, walker->listed, walker->offers, count);
+        uint64_t chosen = offer_drawn(walker->offers, count, &seed);
         if (curious) {
             uint32_t least = rarity(s, walker->listed + chosen * MODEL_WORDS);
             for (uint32_t i = 0; i < curious; i++) {
-                const uint64_t other = below(&seed, count);
+                const uint64_t other = offer_drawn(walker->offers, count, &seed);
                 const uint32_t seen = rarity(s, walker->listed + other * MODEL_WORDS);
                 if (seen < least) {
                     least = seen;
@@ -354,6 +349,7 @@ API void walks_free(struct walks *s)
         search_free(s->walkers[i].lists);
         free(s->walkers[i].listed);
         free(s->walkers[i].steps);
+        free(s->walkers[i].offers);
     }
     free(s->nodes);
     free(s->places);

@@ -42,7 +42,7 @@ class Found:
 def walker(model: Model, reductions: Reductions) -> Explorer:
     """An explorer that can walk, too. Raises Unsupported, NoCompiler or CompilerFailed."""
     emitted = emit(model, reductions)
-    text = "\n\n".join([emitted.text, features(emitted.layout), source("walk.c")])
+    text = "\n\n".join([emitted.text, features(emitted.layout), source("taste.c"), source("walk.c")])
     explorer = compiled(replace(emitted, text=text), QUICKLY_COMPILED)
     library = explorer.core
     library.walks_new.argtypes = [POINTER(_Options)]

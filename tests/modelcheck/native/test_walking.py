@@ -10,6 +10,7 @@ from oneleader.modelcheck.native.walking import Found, _without_loops, walk, wal
 from oneleader.modelcheck.search.outcome import Limits, Status
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
+from tests.paths import ROOT
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -37,6 +38,15 @@ def test_all_states_of_a_small_model_are_met() -> None:
     explorer = walker(models.model(models.VOTING, (3,), {"term": 1}), Reductions(symmetry=True))
     with NativeSearch(explorer, Limits()) as search:
         assert walk(explorer, Limits(), 1, 3000).outcome.states == search.run().states
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_walks_find_what_needs_one_longest_delay_after_another(seed: int) -> None:
+    text = (ROOT / "spec/broken/consul_lock_delay.elect").read_text(encoding="utf-8")
+    model = models.model(text, (2, 1, 1), {"lock_index": 2})
+    found = walk(walker(model, Reductions(symmetry=True)), Limits(), seed, 40_000)
+    assert [hit.checked.name for hit in found.outcome.violations] == ["writes_follow_tokens"]
 
 
 def test_a_way_has_no_loops() -> None:
