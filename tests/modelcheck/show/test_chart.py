@@ -1,5 +1,7 @@
 """What a chart looks like is in the golden files; that it never overflows is asked of all of them."""
 
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -15,17 +17,17 @@ GOLDEN = Path(__file__).parent / "golden"
 @pytest.mark.parametrize(
     ("name", "trace"),
     [
-        ("forgetful", forgetful_trace()),
-        ("split", split_trace()),
-        ("split_of_five", split_trace(5)),
-        ("split_of_twelve", split_trace(12)),
-        ("locks", locks_trace()),
-        ("witness", witness_trace()),
+        ("forgetful", forgetful_trace),
+        ("split", split_trace),
+        ("split_of_five", partial(split_trace, 5)),
+        ("split_of_twelve", partial(split_trace, 12)),
+        ("locks", locks_trace),
+        ("witness", witness_trace),
     ],
 )
 @pytest.mark.parametrize("width", [80, 100])
-def test_a_chart_reads_well(name: str, trace: Trace, width: int) -> None:
-    assert_golden(GOLDEN / f"chart_{name}_{width}.txt", chart(trace, width))
+def test_a_chart_reads_well(name: str, trace: Callable[[], Trace], width: int) -> None:
+    assert_golden(GOLDEN / f"chart_{name}_{width}.txt", chart(trace(), width))
 
 
 def test_a_chart_needs_nothing_but_ascii() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -22,7 +23,6 @@ from tests.modelcheck.behaviours import found, run
 from tests.timed import HOLDING, SLEPT
 
 GOLDEN = Path(__file__).parent / "golden"
-SLEPT_TRACE = found(model_of(SLEPT), "writes_follow_tokens")
 NAP = """
 protocol nap
 process node:
@@ -42,6 +42,11 @@ on wake() from s:
 safety in_time: forall n in node: paused(n) or n.elapsed(rest) <= 1
 check small: 1 node, channel <= 1
 """
+
+
+@cache
+def slept() -> Trace:
+    return found(model_of(SLEPT), "writes_follow_tokens")
 
 
 def both_asleep() -> Trace:
@@ -68,15 +73,15 @@ def both_asleep() -> Trace:
 
 
 def test_charts_are_as_they_were_when_they_were_found_good() -> None:
-    assert_golden(GOLDEN / "chart_slept_100.txt", chart(SLEPT_TRACE))
+    assert_golden(GOLDEN / "chart_slept_100.txt", chart(slept()))
     assert_golden(GOLDEN / "chart_asleep_80.txt", chart(both_asleep(), 80))
     assert_golden(GOLDEN / "chart_asleep_80_ascii.txt", chart(both_asleep(), 80, ascii_only=True))
 
 
 def test_drawings_are_as_they_were_when_they_were_found_good() -> None:
-    assert_golden(GOLDEN / "slept.svg", svg(SLEPT_TRACE))
+    assert_golden(GOLDEN / "slept.svg", svg(slept()))
     assert_golden(GOLDEN / "asleep.svg", svg(both_asleep()))
-    assert_golden(GOLDEN / "slept.mmd", mermaid(SLEPT_TRACE))
+    assert_golden(GOLDEN / "slept.mmd", mermaid(slept()))
     assert_golden(GOLDEN / "nap.dot", dot(materialise(model_of(NAP))))
 
 
@@ -91,26 +96,26 @@ def test_why_a_property_is_false_is_said_as_the_spec_asks_for_time() -> None:
 
 
 def test_ticks_are_one_scene_and_keep_their_numbers() -> None:
-    scenes = story(SLEPT_TRACE).scenes
+    scenes = story(slept()).scenes
     passing = [(scene.number, scene.ticks, scene.title) for scene in scenes if scene.kind is StepKind.TICK]
     assert passing == [(8, 4, "20 s pass (4 steps)"), (10, 1, "5 s pass")]
-    assert scenes[-1].number == len(SLEPT_TRACE)
-    numbers = [line.split()[0] for line in chart(SLEPT_TRACE).splitlines() if line[:6].strip().isdigit()]
+    assert scenes[-1].number == len(slept())
+    numbers = [line.split()[0] for line in chart(slept()).splitlines() if line[:6].strip().isdigit()]
     assert numbers == [str(scene.number) for scene in scenes]
     assert [scene.sent_in for scene in scenes if scene.arrow is not None] == [1, 2, 9, 12, 14, 17]
 
 
 def test_those_who_are_paused_are_seen_to_be() -> None:
-    paused = [scene.number for scene in story(SLEPT_TRACE).scenes if scene.standings[0].paused]
+    paused = [scene.number for scene in story(slept()).scenes if scene.standings[0].paused]
     assert paused == [4, 8, *range(9, 16)]
-    assert "▓ paused, leads" in chart(SLEPT_TRACE)
-    assert "paused" not in chart(run(SLEPT_TRACE.model, "client1: input acquire()"))
+    assert "▓ paused, leads" in chart(slept())
+    assert "paused" not in chart(run(slept().model, "client1: input acquire()"))
 
 
 @pytest.mark.parametrize(("loop", "firsts"), [(4, [1, 2, 3, 4, 5, 9]), (6, [1, 2, 3, 4, 5, 7, 9])])
 def test_what_is_gone_through_for_ever_may_begin_with_a_tick(loop: int, firsts: list[int]) -> None:
     """Also with one that others come before; the drawings say so once."""
-    trace = replace(SLEPT_TRACE, steps=SLEPT_TRACE.steps[:9], violation=None, loop=loop)
+    trace = replace(slept(), steps=slept().steps[:9], violation=None, loop=loop)
     told = story(trace)
     assert [scene.first for scene in told.scenes] == firsts
     assert [scene.first for scene in told.scenes if told.repeats_from(scene)] == [loop + 1]
@@ -118,7 +123,7 @@ def test_what_is_gone_through_for_ever_may_begin_with_a_tick(loop: int, firsts: 
 
 
 def test_itf_has_the_clocks_among_its_variables() -> None:
-    whole = json.loads(itf(SLEPT_TRACE))
+    whole = json.loads(itf(slept()))
     assert {"client_elapsed_lease", "client_paused", "client_paused_for"} <= set(whole["vars"])
     asleep = [dict(state["client_paused_for"]["#map"])["client1"]["#bigint"] for state in whole["states"]]
     assert asleep[4:9] == ["0", "1", "2", "3", "4"]
