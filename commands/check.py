@@ -18,10 +18,17 @@ from oneleader.commands.kept_searches import done_with, opened
 from oneleader.commands.options.checking import CheckOptions, MutateOptions
 from oneleader.commands.progress import progress_line
 from oneleader.commands.spreading import spread_of
-from oneleader.modelcheck.analysis.reductions import ALL, ALWAYS_ARMED, DEAD_MESSAGES, DEAD_VARIABLES, SYMMETRY
+from oneleader.modelcheck.analysis.reductions import (
+    ALL,
+    ALWAYS_ARMED,
+    DEAD_MESSAGES,
+    DEAD_VARIABLES,
+    PARTIAL_ORDER,
+    SYMMETRY,
+)
 from oneleader.modelcheck.search.blocked import with_what_stops_it
 from oneleader.modelcheck.search.checks import Options, Remarked, Watch, described_sizes, run_check
-from oneleader.modelcheck.search.engines import Choice, NoEngine, Wanted
+from oneleader.modelcheck.search.engines import REDUCED_AFTER, Choice, NoEngine, Wanted
 from oneleader.modelcheck.search.outcome import Limits, Progress, Status
 from oneleader.modelcheck.search.raising import Raised, raised, raised_lines
 from oneleader.modelcheck.search.sampling import Sampling
@@ -46,6 +53,7 @@ REDUCTIONS = {
     "dead-variables": DEAD_VARIABLES,
     "dead-messages": DEAD_MESSAGES,
     "always-armed": ALWAYS_ARMED,
+    "partial-order": PARTIAL_ORDER,
 }
 """The reductions by their names on the command line."""
 SAMPLED_SECONDS = 60.0
@@ -185,7 +193,7 @@ def _options(protocol: Protocol, request: CheckOptions) -> Options:
         timing = timing_from(request.timed, protocol, "--timed") if request.timed is not None else None
     return Options(
         Limits(threads, _bytes(request.memory), seconds, request.depth),
-        Choice(Wanted(request.engine), ALL - {REDUCTIONS[name] for name in request.without}),
+        _choice(request),
         network,
         faults,
         only_of(protocol, request.properties),
@@ -195,6 +203,31 @@ def _options(protocol: Protocol, request: CheckOptions) -> Options:
     )
 
 
+def _choice(request: CheckOptions) -> Choice:
+    is_native = not request.sample and request.engine != Wanted.PYTHON.value
+    after = REDUCED_AFTER if request.reduce_after is None else request.reduce_after
+    if after < 1:
+        fail("--reduce-after: expected 1 or more")
+    if request.reduce_after is not None and (request.without or request.depth is not None or not is_native):
+        fail("--reduce-after is for searches with all reductions: leave out --without, --depth, --sample and --engine")
+    if request.hash_compaction and (request.disk is not None or request.on is not None or not is_native):
+        fail("--hash-compaction is for a search in memory: leave out --disk, --on, --sample and --engine")
+    if request.hash_compaction and request.beyond is not None:
+        fail("--for says how far all holds, with no chance of an omission: leave out --hash-compaction")
+    return Choice(
+        Wanted(request.engine),
+        ALL - {REDUCTIONS[name] for name in request.without},
+        None if request.without else after,
+        _seed(request) if request.hash_compaction else None,
+    )
+
+
+def _seed(request: CheckOptions) -> int:
+    if not 0 <= request.seed < 2**64:
+        fail("--seed: expected 0 or more, below 2^64")
+    return request.seed
+
+
 def _sampling(request: CheckOptions) -> Sampling | None:
     if not request.sample:
         if request.walks is not None:
@@ -202,9 +235,7 @@ def _sampling(request: CheckOptions) -> Sampling | None:
         return None
     if request.walks is not None and request.walks < 1:
         fail("--walks: expected 1 or more")
-    if not 0 <= request.seed < 2**64:
-        fail("--seed: expected 0 or more, below 2^64")
-    return Sampling(request.seed, request.walks or 0)
+    return Sampling(_seed(request), request.walks or 0)
 
 
 def property_names(protocol: Protocol) -> list[str]:

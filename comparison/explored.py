@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.resuming.checks import kept_exploration
 from oneleader.modelcheck.search.checks import Options, model_of
@@ -28,6 +28,8 @@ class Explored:
 def explored(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> Explored:
     """Raises SpecError where a `nat` has no bound, and NoEngine; KeyboardInterrupt, where it is
     interrupted."""
+    # Sizes are compared by their states: each has to be one.
+    options = replace(options, choice=replace(options.choice, reduced_after=None))
     found = kept_exploration(model_of(protocol, row, sizes, options), options)
     outcome = found.outcome
     if found.is_interrupted:

@@ -171,7 +171,7 @@ def _found(chosen: Setup, task: Task, told: Told) -> Found:
 def _way(model: Model, options: Options, told: Told) -> tuple[Trace | None, str]:
     """The shortest run to where the goal is true, or why there is none. Steps that fail lead nowhere, and end no
     search."""
-    engine = engine_for(model, options.choice)
+    engine = engine_for(model, replace(options.choice, reduced_after=None))
     limits = replace(options.limits, memory_bytes=free_memory())
     seen = 0
     for stop in (True, False):

@@ -28,7 +28,7 @@ from oneleader.commands.options.shared import (
 )
 
 ENGINES = ("auto", "native", "python")
-REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed")
+REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "partial-order")
 
 
 @dataclass(frozen=True)
@@ -63,6 +63,10 @@ class CheckOptions:
     without: Annotated[
         tuple[str, ...], Option("Switch a reduction off (repeatable).", choices=REDUCTIONS, shown="all are on")
     ] = ()
+    reduce_after: Annotated[
+        int | None, Option("Turn to partial order reduction after so many states.", metavar="N", shown="500000")
+    ] = None
+    hash_compaction: Annotated[bool, Option("Store 8 bytes a state, at a small chance of leaving one out.")] = False
     memory: Annotated[
         str | None, Option("At most this much: 8G, 500M.", metavar="AMOUNT", shown="80% of what is free")
     ] = None
@@ -86,7 +90,7 @@ class CheckOptions:
     sample: Annotated[bool, Option("Walk at random, for a minute or `--time`, where there is too much to explore.")] = (
         False
     )
-    seed: Annotated[int, Option("Of `--sample`: the same walks, on any number of threads.", metavar="N")] = 1
+    seed: Annotated[int, Option("Of the walks of `--sample`, or of `--hash-compaction`.", metavar="N")] = 1
     walks: Annotated[int | None, Option("Of `--sample`: at most so many.", metavar="N", shown="no limit")] = None
     as_json: Annotated[bool, json_of("verdict")] = False
     format: Format = CHART

@@ -17,6 +17,7 @@ from oneleader.modelcheck.analysis.dead_variables import DeadVariable, always_ar
 from oneleader.modelcheck.analysis.effort import GaveUp
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, dead_whatever, epochs_of
 from oneleader.modelcheck.semantics.model import Model, Packet
+from oneleader.spec.environment import may_be_split
 from oneleader.spec.types import Value
 
 SYMMETRY = "symmetry"
@@ -25,6 +26,8 @@ ALWAYS_ARMED = "timers that are always armed"
 DEAD_MESSAGES = "dead messages"
 REBASED = "rebased numbers"
 """Not among `ALL`: it changes what a bound means, from how large a number may be to how far numbers may be apart."""
+PARTIAL_ORDER = "partial order"
+"""Not among `ALL`: it keeps what can be reached, but not in how many steps, nor the graph of the future."""
 ALL = frozenset((SYMMETRY, DEAD_VARIABLES, ALWAYS_ARMED, DEAD_MESSAGES))
 
 
@@ -39,6 +42,9 @@ class Reductions:
     epochs: tuple[Epoch, ...] = ()
     left_out: tuple[str, ...] = ()
     """Which of those that were wanted would have taken too long to find, in words."""
+    partial_order: bool = False
+    fingerprints: int | None = None
+    """The seed of hash compaction, where that is wanted. It is no reduction that keeps every answer."""
 
     @property
     def names(self) -> frozenset[str]:
@@ -49,6 +55,7 @@ class Reductions:
             ALWAYS_ARMED: bool(self.armed),
             DEAD_MESSAGES: any(of.dead for of in self.messages),
             REBASED: bool(self.epochs),
+            PARTIAL_ORDER: self.partial_order,
         }
         return frozenset(name for name, is_on in found.items() if is_on)
 
@@ -82,6 +89,12 @@ def reductions_of(
     symmetry = any(not kind.ordered and size > 1 for kind, size in zip(model.protocol.kinds, model.sizes, strict=True))
     settled = tuple(settled_messages(model, of, variables) for of in messages if not of.left_out)
     return Reductions(symmetry and SYMMETRY in wanted, variables, armed, settled, epochs, tuple(left_out))
+
+
+def steps_commute(model: Model) -> bool:
+    """Whether partial order reduction is sound: each step is one of a single process, and no other process's step can
+    take it away, but by using up a counted fault."""
+    return model.network.is_growing_set and model.protocol.clocks is None and not may_be_split(model.faults)
 
 
 @contextmanager

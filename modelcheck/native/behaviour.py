@@ -21,6 +21,17 @@ class EnginesDisagree(Exception):
     """The native explorer says what the reference semantics does not confirm: a bug in one of them."""
 
 
+def without_loops(way: list[Words]) -> tuple[Words, ...]:
+    """A step may lead to the canonical state that it began in, and not be there for all states that this one stands
+    for."""
+    last = {state: number for number, state in enumerate(way)}
+    found, at = [], 0
+    while at < len(way):
+        found.append(way[at])
+        at = last[way[at]] + 1
+    return tuple(found)
+
+
 def followed(model: Model, path: Sequence[Callable[[State], bool]]) -> tuple[list[Successor], State]:
     """The steps of the reference semantics from the initial state on through states as told, and the last state. Raises
     EnginesDisagree where there are none."""

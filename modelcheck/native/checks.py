@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.analysis.sights import sight_of
 from oneleader.modelcheck.native.emission import Emission
 from oneleader.modelcheck.native.expressions import Context, expression
 from oneleader.modelcheck.native.reduce import forgetting_masks
@@ -19,7 +20,7 @@ from oneleader.spec.types import SetType, Type
 
 def commits(e: Emission) -> Iterator[str]:
     """What is common to all steps: history, step properties, the canonical form, packing."""
-    leaving = _leaving(e)
+    leaving, is_ahead = _leaving(e), e.reductions.partial_order
     step_checks = [
         _step_check(e, number, item)
         for number, item in enumerate(e.properties)
@@ -46,6 +47,7 @@ def commits(e: Emission) -> Iterator[str]:
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
             f"    settle_{kind.name}({mine.format('rows')});\n"
             + ("    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n" if e.goals is not None else "")
+            + ("    if (w->ahead.doing != STEPPING) { step_ahead(w, rows); return; }\n" if is_ahead else "")
             + f"    const int seen = {_seen(e, index)};\n"
             f"{_forget(e, index)}    finish(w, from, rows, step, seen);\n}}"
         )
@@ -75,7 +77,7 @@ def _differs(row: str, masks: Iterable[tuple[int, int]]) -> str:
     return f"({' || '.join(tests) or '0'})"
 
 
-def _read_masks(e: Emission, kind: str, name: str) -> dict[int, int]:
+def read_masks(e: Emission, kind: str, name: str) -> dict[int, int]:
     """The bits of each word of a kind's rows that hold a variable, a timer, or (`up`) whether the process is up."""
     blocks = e.layout.rows[e.model.kind_index[kind]].blocks
     # A timer that is always armed varies with whether its process is up.
@@ -106,7 +108,7 @@ def _seen_masks(e: Emission, index: int) -> list[tuple[int, int]]:
     whole: list[object] = [item.declared for item in e.properties if not item.in_step]
     if None in whole:
         whole += [protocol.leader, *(d for d in protocol.definitions if d.name.partition(":")[0] == "quorum")]
-    parts = [_read_masks(e, *read) for read in reads(protocol, tuple(whole)) if read[0] == kind]
+    parts = [read_masks(e, *read) for read in reads(protocol, tuple(whole)) if read[0] == kind]
     always = {"led", "up"}
     for message in (protocol.message(name) for name in messages_looked_at(e)):
         if message.sender == kind:
@@ -148,36 +150,35 @@ def _step_check(e: Emission, number: int, item: Checked) -> str:
     tests = []
     for kind, name in sorted(reads_of_step(e.model.protocol, item.declared)):
         index = e.model.kind_index[kind]
-        masks = _read_masks(e, kind, name)
+        masks = read_masks(e, kind, name)
         tests += [_differs(e.row(index, str(i), "{}"), masks.items()) for i in range(e.model.sizes[index]) if masks]
     if not tests:
         return ""
-    check = _property_check(e, number, item, "from", "rows", "found_in_step(w, {})")
-    return f"    if ({' || '.join(tests)}) {{\n{check}\n    }}"
+    return f"    if ({' || '.join(tests)}) {{\n{_looked_for(e, item, f'found_in_step(w, {number})')}\n    }}"
 
 
-def _property_check(e: Emission, number: int, item: Checked, state: str, after: str | None, found: str) -> str:
-    declared = item.declared
-    assert declared is not None
-    context = replace(e.context(state, after), kind=declared.about)
-    test = expression(declared.expression, context)
-    if item.is_violation:
-        test = f"!{test}"
-    hit = f"    if ({test}) {found.format(number)};"
-    if declared.about is None:
-        return hit
-    return e.processes(e.model.kind_index[declared.about], hit)
+def _looked_for(e: Emission, item: Checked, found: str) -> str:
+    about, hit = sight_of(e.model.protocol, item).about, f"    if ({is_found(e, item)}) {found};"
+    return hit if about is None else e.processes(e.model.kind_index[about], hit)
+
+
+def is_found(e: Emission, item: Checked) -> str:
+    """A C condition: whether a property is violated or witnessed in `rows`, or by the step to there `from` others; as
+    far as process `me` goes, if it is about each of a kind."""
+    if item.declared is None:
+        return _standard(e, item)
+    context = e.context("from", "rows") if item.in_step else e.context("rows")
+    test = expression(item.declared.expression, replace(context, kind=item.declared.about))
+    return f"!{test}" if item.is_violation else f"!!{test}"
 
 
 def check(e: Emission) -> str:
-    lines = []
-    for number, item in enumerate(e.properties):
-        if item.in_step:
-            continue
-        if item.declared is not None:
-            lines.append(_property_check(e, number, item, "rows", None, "found_in_state(w, {}, state)"))
-        else:
-            lines.append(_standard(e, number, item))
+    """With partial order reduction nothing is looked for in a state before it is expanded."""
+    lines = [
+        _looked_for(e, item, f"found_in_state(w, {number}, state)")
+        for number, item in enumerate(e.properties)
+        if not item.in_step and not e.reductions.partial_order
+    ]
     kinds = ", ".join(
         "WITNESS" if not p.is_violation else "VIOLATED_STEP" if p.in_step else "VIOLATED_STATE" for p in e.properties
     )
@@ -205,31 +206,29 @@ def led_words(e: Emission, row: str) -> list[tuple[int, str]]:
     return words
 
 
-def _standard(e: Emission, number: int, item: Checked) -> str:
+def _standard(e: Emission, item: Checked) -> str:
     leader = e.model.protocol.leader
     assert leader is not None
     index = e.model.kind_index[leader.kind]
     block = e.layout.rows[index].blocks["led"]
     row = e.row(index, "me", "rows")
     words = [word for _, word in led_words(e, row)]
-    found = f"found_in_state(w, {number}, state)"
     if item.name == ONE_LEADER_PER_TOKEN:
-        body = "\n".join(f"    if (seen[{i}] & {w}) {found}; seen[{i}] |= {w};" for i, w in enumerate(words))
-        return f"    {{ uint64_t seen[{len(words)}] = {{0}};\n{e.processes(index, body)} }}"
+        body = "\n".join(f"    twice |= seen[{i}] & {w}; seen[{i}] |= {w};" for i, w in enumerate(words))
+        return f"({{ uint64_t seen[{len(words)}] = {{0}}, twice = 0;\n{e.processes(index, body)} twice != 0; }})"
     context = replace(e.context("rows"), kind=leader.kind)
     leads = f"{leader.kind}___up({row}) && {expression(leader.condition, context)}"
     if item.name == TOKEN_NEVER_GOES_BACKWARDS:
         token = expression(leader.token, context)
         later = " || ".join(f"bits_above({w}, token - {i * block.per_word})" for i, w in enumerate(words))
-        body = f"    if ({leads}) {{ const int64_t token = {token}; if ({later}) {found}; }}"
-        return e.processes(index, body)
+        return f"({leads} && ({{ const int64_t token = {token}; {later}; }}))"
     assert leader.elected_by is not None
     own = is_own_quorum(e.model.protocol, leader.elected_by)
     if own is None:
         held = _quorum_of(e.model, expression(leader.elected_by, context), leader.elected_by.type, context)
     else:
         held = expression(own, context)
-    return e.processes(index, f"    if ({leads} && !({held})) {found};")
+    return f"({leads} && !({held}))"
 
 
 def _quorum_of(model: Model, members: str, of: Type, context: Context) -> str:

@@ -61,6 +61,14 @@ class Emission:
         size = self.model.sizes[index]
         return f"    for (int64_t {variable} = 0; {variable} < {size}; {variable}++) {{\n{body}\n    }}"
 
+    def acting(self, index: int, body: str) -> str:
+        """A loop over the processes of a kind whose steps are wanted: all, or those from `first` to before `last`."""
+        if not self.reductions.partial_order:
+            return self.processes(index, body)
+        before, size = sum(self.model.sizes[:index]), self.model.sizes[index]
+        each = f"int64_t me = first > {before} ? first - {before} : 0; me < {size} && me < last - {before}; me++"
+        return f"    for ({each}) {{\n{body}\n    }}"
+
     def copy_row(self, index: int, rows: str = "from") -> str:
         return f"copy_words(y, {self.row(index, 'me', rows)}, {self.layout.rows[index].words});"
 

@@ -6,12 +6,14 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.native import fingerprints
 from oneleader.modelcheck.native.checks import check, commits
 from oneleader.modelcheck.native.emission import Emission, Goals
 from oneleader.modelcheck.native.goals import definitions, goals_and_silence
 from oneleader.modelcheck.native.handlers import Bounds, Emitter, bounds_of, event_function
 from oneleader.modelcheck.native.network import links, nowhere, sides
 from oneleader.modelcheck.native.packing import pack
+from oneleader.modelcheck.native.partial_order import as_c as partial_order
 from oneleader.modelcheck.native.reduce import reductions
 from oneleader.modelcheck.native.rows import accessors, packing
 from oneleader.modelcheck.native.shift_numbers import rebase
@@ -28,7 +30,8 @@ from oneleader.modelcheck.semantics.reference import initial
 
 @dataclass(frozen=True)
 class Emitted:
-    """`text` is a whole translation unit; the rest says what its numbers mean."""
+    """`text` is a whole translation unit; the rest says what its numbers mean. With partial order reduction all that is
+    `checked` is found as if in a step: when a state is expanded."""
 
     text: str
     layout: Layout
@@ -48,7 +51,11 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None) -> Emitt
     if start.state is None or start.beyond is not None:
         raise Unsupported("the initial state fails or is beyond a bound")
     emission = Emission(layout, bounds_of(layout), checked(model), reduced, goals)
-    return Emitted(whole(emission, start.state), layout, emission.properties, emission.bounds, reduced, start)
+    if not reduced.partial_order:
+        return Emitted(whole(emission, start.state), layout, emission.properties, emission.bounds, reduced, start)
+    as_of_steps = tuple(replace(item, in_step=True) for item in emission.properties)
+    text = whole(emission, start.state, steps=partial_order.expand)
+    return Emitted(text, layout, as_of_steps, emission.bounds, reduced, start)
 
 
 def whole(
@@ -68,6 +75,8 @@ def whole(
                 f"#define MODEL_BOUNDS {len(emission.bounds.names)}\n"
                 f"#define ROW_WORDS {max(layout.row_words, 1)}"
             ),
+            *([] if reduced.fingerprints is None else [fingerprints.definitions(layout.words, reduced.fingerprints)]),
+            *([partial_order.definitions(emission)] if reduced.partial_order else []),
             source("search.h"),
             source("model.h"),
             *accessors(layout),
@@ -82,11 +91,13 @@ def whole(
             *forgetful(emission),
             *(events or _events)(emission),
             *splitting(emission),
+            _start(pack(layout, start)),
             steps(emission),
             check(emission),
-            _initial(layout, pack(layout, start)),
+            "" if reduced.partial_order else _INITIAL,
             goals_and_silence(emission, goals) if goals is not None else "",
             source("search.c"),
+            source("partial_order/unfold.c") if reduced.partial_order else "",
             source("liveness.c") if goals is not None else "",
             source("lateness.c") if goals is not None and emission.model.protocol.clocks is not None else "",
         ]
@@ -114,13 +125,15 @@ def _no_symmetry(layout: Layout, name: str) -> str:
     return f"static inline void {name}(uint64_t *rows) {{ {normal}(void)rows; }}"
 
 
-def _initial(layout: Layout, packed: tuple[int, ...]) -> str:
+def _start(packed: tuple[int, ...]) -> str:
     words = ", ".join(f"UINT64_C({hex(word)})" for word in packed)
-    return (
-        "static void model_initial(struct worker *w)\n{\n"
-        f"    static const uint64_t start[MODEL_WORDS] = {{{words}}};\n"
-        "    uint64_t state[MODEL_WORDS];\n    model_canonical(start, state);\n    emit(w, state, 0, 1);\n}"
-    )
+    return f"static const uint64_t model_start[MODEL_WORDS] = {{{words}}};"
+
+
+_INITIAL = (
+    "static void model_initial(struct worker *w)\n{\n"
+    "    uint64_t state[MODEL_WORDS];\n    model_canonical(model_start, state);\n    emit(w, state, 0, 1);\n}"
+)
 
 
 def _events(e: Emission) -> Iterator[str]:

@@ -32,8 +32,10 @@ static void kept_get(struct kept_file *f, void *to, uint64_t words)
 /* Where a state stands in the table. */
 static uint64_t slot_of(const struct search *s, const uint64_t *state)
 {
-    uint64_t slot = home_slot(hash_state(state), s->size);
-    while (!same_state(s->slots + slot * MODEL_WORDS, state))
+    struct pending p;
+    pending_set(&p, state);
+    uint64_t slot = home_slot(p.hash, s->size);
+    while (!same_words(s->slots + slot * SLOT_WORDS, ENTRY_OF(&p), SLOT_WORDS))
         slot++;
     return slot;
 }
@@ -74,8 +76,8 @@ static int kept_write(struct search *s)
         kept_put(&f, frontier->blocks[b]->states, (uint64_t)frontier->blocks[b]->count * MODEL_WORDS);
     uint64_t written = 0;
     for (uint64_t i = 0; i < slots && f.ok; i++)
-        if (s->slots[i * MODEL_WORDS] && !(skipped[i / 8] >> i % 8 & 1)) {
-            kept_put(&f, s->slots + i * MODEL_WORDS, MODEL_WORDS);
+        if (s->slots[i * SLOT_WORDS] && !(skipped[i / 8] >> i % 8 & 1)) {
+            kept_put(&f, s->slots + i * SLOT_WORDS, SLOT_WORDS);
             written++;
         }
     const uint64_t sum = f.sum;
@@ -146,8 +148,8 @@ API int search_read(struct search *s, const char *path, uint64_t offset)
     w->full = NULL;
     w->full_count = w->full_room = 0;
     for (uint64_t i = 0; f.ok && i < first[2]; i++) {
-        kept_get(&f, state, MODEL_WORDS);
-        if (f.ok && insert_alone(s, state, hash_state(state)) != 1)
+        kept_get(&f, state, SLOT_WORDS);
+        if (f.ok && insert_alone(s, state, hash_entry(state)) != 1)
             goto end;
     }
     const uint64_t sum = f.sum;

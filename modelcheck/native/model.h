@@ -92,5 +92,9 @@ static inline void trade_fields(uint64_t *row, const struct trade *t)
 static inline void fail(struct worker *w, const uint64_t *taken)
 {
     cover(w, taken);
+#ifdef MODEL_PARTIAL_ORDER
+    if (!failure_counts(w))
+        return;
+#endif
     found_in_step(w, 0);
 }

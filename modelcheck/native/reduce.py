@@ -114,6 +114,39 @@ def _forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> Iterator[str]
     yield "static void forget(uint64_t *rows)\n{\n" + "\n".join(lines) + "\n}"
 
 
+def needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
+    """`needed_by(p, rows, bits)` adds, in the form of rows, the bits of the messages to a process that are not dead for
+    it. Processes are counted through all kinds."""
+    model = layout.model
+    where = {
+        (name, word): layout.offsets[index] + name.number * layout.rows[index].words + word
+        for index, names in enumerate(model.names)
+        for name in names
+        for word in range(layout.rows[index].words)
+    }
+    masks: dict[tuple[int, ...], int] = {}
+    tables, cases = [], []
+    for number, receiver in enumerate(name for names in model.names for name in names):
+        index = model.kind_index[receiver.kind]
+        of = next((one for one in messages if one.kind == receiver.kind and one.dead), None)
+        table = _needs(layout, receiver, of, where, masks)
+        row = f"(rows + {layout.offsets[index] + receiver.number * layout.rows[index].words})"
+        tables.append(f"static const uint16_t needs_of_{number}[] = {{{', '.join(map(str, table))}}};")
+        local = "0" if of is None else _local_number(layout, index, of, row)
+        cases.append(f"    case {number}: at = needs_of_{number}[{local}]; break;")
+    rows = ", ".join("{" + (", ".join(f"UINT64_C({hex(m)})" for m in mask) or "0") + "}" for mask in masks)
+    return "\n".join(
+        [
+            *tables,
+            f"static const uint64_t needed_bits[][ROW_WORDS] = {{{rows}}};",
+            "static inline void needed_by(uint32_t p, const uint64_t *rows, uint64_t *bits)\n{",
+            "    uint32_t at = 0;\n    switch (p) {",
+            *cases,
+            "    }\n    for (int i = 0; i < ROW_WORDS; i++)\n        bits[i] |= needed_bits[at][i];\n}",
+        ]
+    )
+
+
 def forgetting_masks(layout: Layout, found: Reductions, index: int) -> list[int]:
     """The bits of each word of a kind's rows on which it depends what is dead; none where nothing ever is."""
     if not any(of.dead for of in found.messages):

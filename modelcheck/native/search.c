@@ -1,6 +1,7 @@
 /* Parallel breadth-first search, level by level. See search.h for what it asks of a model.
  *
- * Visited states live in one open-addressing table, whole. An entry's home is monotone in its hash, so the table grows
+ * Visited states live in one open-addressing table, whole or by their fingerprints.
+ * An entry's home is monotone in its hash, so the table grows
  * in place by one pass from its end: the address space is reserved up front and only touched as the table grows.
  * Nothing that is reported depends on the number of threads or on their luck, except when a limit ends a run early.
  */
@@ -24,6 +25,7 @@
 #define BLOCK_STATES 256 /* states a thread takes at a time */
 #define BEING_WRITTEN UINT64_C(1)
 #define STATE_BYTES (MODEL_WORDS * sizeof(uint64_t))
+#define SLOT_BYTES (SLOT_WORDS * sizeof(uint64_t))
 #define FIRST_SIZE (UINT64_C(1) << 12)
 #define MAX_LOAD 0.8
 #define MAX_THREADS 256
@@ -145,7 +147,7 @@ static inline void copy_state(uint64_t *to, const uint64_t *from)
 
 /* ---- the table ---- */
 
-static uint64_t table_bytes(uint64_t size) { return (size + SLACK) * STATE_BYTES; }
+static uint64_t table_bytes(uint64_t size) { return (size + SLACK) * SLOT_BYTES; }
 
 static int table_open(struct search *s)
 {
@@ -173,14 +175,14 @@ static int table_open(struct search *s)
 /* 1: new, 0: known, -1: ran off the end of the table. */
 static inline int insert_alone(struct search *s, const uint64_t *state, uint64_t hash)
 {
-    uint64_t *p = s->slots + home_slot(hash, s->size) * MODEL_WORDS;
-    uint64_t *const end = s->slots + (s->size + SLACK) * MODEL_WORDS;
-    for (; LIKELY(p < end); p += MODEL_WORDS) {
+    uint64_t *p = s->slots + home_slot(hash, s->size) * SLOT_WORDS;
+    uint64_t *const end = s->slots + (s->size + SLACK) * SLOT_WORDS;
+    for (; LIKELY(p < end); p += SLOT_WORDS) {
         if (p[0] == 0) {
-            copy_state(p, state);
+            copy_words(p, state, SLOT_WORDS);
             return 1;
         }
-        if (same_state(p, state))
+        if (same_words(p, state, SLOT_WORDS))
             return 0;
     }
     return -1;
@@ -188,17 +190,17 @@ static inline int insert_alone(struct search *s, const uint64_t *state, uint64_t
 
 static inline int insert_shared(struct search *s, const uint64_t *state, uint64_t hash)
 {
-    uint64_t *p = s->slots + home_slot(hash, s->size) * MODEL_WORDS;
-    uint64_t *const end = s->slots + (s->size + SLACK) * MODEL_WORDS;
-    for (; LIKELY(p < end); p += MODEL_WORDS) {
+    uint64_t *p = s->slots + home_slot(hash, s->size) * SLOT_WORDS;
+    uint64_t *const end = s->slots + (s->size + SLACK) * SLOT_WORDS;
+    for (; LIKELY(p < end); p += SLOT_WORDS) {
         _Atomic uint64_t *first = (_Atomic uint64_t *)p;
         uint64_t seen = atomic_load_explicit(first, memory_order_acquire);
         if (seen == 0) {
-            const uint64_t claim = MODEL_WORDS == 1 ? state[0] : BEING_WRITTEN;
+            const uint64_t claim = SLOT_WORDS == 1 ? state[0] : BEING_WRITTEN;
             if (atomic_compare_exchange_strong_explicit(first, &seen, claim, memory_order_acq_rel,
                                                         memory_order_acquire)) {
-                if (MODEL_WORDS > 1) {
-                    for (int i = 1; i < MODEL_WORDS; i++)
+                if (SLOT_WORDS > 1) {
+                    for (int i = 1; i < SLOT_WORDS; i++)
                         p[i] = state[i];
                     atomic_store_explicit(first, state[0], memory_order_release);
                 }
@@ -209,9 +211,9 @@ static inline int insert_shared(struct search *s, const uint64_t *state, uint64_
             seen = atomic_load_explicit(first, memory_order_acquire);
         if (seen == state[0]) {
             int i = 1;
-            while (i < MODEL_WORDS && p[i] == state[i])
+            while (i < SLOT_WORDS && p[i] == state[i])
                 i++;
-            if (i == MODEL_WORDS)
+            if (i == SLOT_WORDS)
                 return 0;
         }
     }
@@ -233,14 +235,14 @@ static void growth_end(struct search *s)
 
 static uint64_t cluster_begin(const struct search *s, uint64_t slot)
 {
-    while (slot > 0 && s->slots[(slot - 1) * MODEL_WORDS] != 0)
+    while (slot > 0 && s->slots[(slot - 1) * SLOT_WORDS] != 0)
         slot--;
     return slot;
 }
 
 static uint64_t free_slot_from(const struct search *s, uint64_t slot, uint64_t end)
 {
-    while (slot < end && s->slots[slot * MODEL_WORDS] != 0)
+    while (slot < end && s->slots[slot * SLOT_WORDS] != 0)
         slot++;
     return slot;
 }
@@ -249,10 +251,10 @@ static uint64_t free_slot_from(const struct search *s, uint64_t slot, uint64_t e
 static int spread_away(struct search *s, uint64_t from, uint64_t to, int shared)
 {
     for (uint64_t i = to; i > from; i--) {
-        uint64_t *const entry = s->slots + (i - 1) * MODEL_WORDS, state[MODEL_WORDS];
-        copy_state(state, entry);
-        memset(entry, 0, STATE_BYTES);
-        const uint64_t hash = hash_state(state);
+        uint64_t *const entry = s->slots + (i - 1) * SLOT_WORDS, state[SLOT_WORDS];
+        copy_words(state, entry, SLOT_WORDS);
+        memset(entry, 0, SLOT_BYTES);
+        const uint64_t hash = hash_entry(state);
         if ((shared ? insert_shared(s, state, hash) : insert_alone(s, state, hash)) < 0)
             return 0;
     }
@@ -263,14 +265,14 @@ static int spread_away(struct search *s, uint64_t from, uint64_t to, int shared)
 static int spread_around(struct search *s, uint64_t from, uint64_t to, int shared)
 {
     const uint64_t count = to - from;
-    uint64_t *const copy = malloc(count * STATE_BYTES), *const first = s->slots + from * MODEL_WORDS;
+    uint64_t *const copy = malloc(count * SLOT_BYTES), *const first = s->slots + from * SLOT_WORDS;
     if (!copy)
         return 0;
-    memcpy(copy, first, count * STATE_BYTES);
-    memset(first, 0, count * STATE_BYTES);
+    memcpy(copy, first, count * SLOT_BYTES);
+    memset(first, 0, count * SLOT_BYTES);
     int done = 1;
     for (uint64_t k = 0; done && k < count; k++) {
-        const uint64_t *state = copy + k * MODEL_WORDS, hash = hash_state(state);
+        const uint64_t *state = copy + k * SLOT_WORDS, hash = hash_entry(state);
         done = (shared ? insert_shared(s, state, hash) : insert_alone(s, state, hash)) >= 0;
     }
     free(copy);
@@ -281,7 +283,7 @@ static int spread_around(struct search *s, uint64_t from, uint64_t to, int share
 static int spread(struct search *s, uint64_t from, uint64_t to, int shared)
 {
     for (uint64_t i = to; i > from;) {
-        if (s->slots[(i - 1) * MODEL_WORDS] == 0) {
+        if (s->slots[(i - 1) * SLOT_WORDS] == 0) {
             i--;
             continue;
         }
@@ -451,8 +453,9 @@ static void worker_insert_pending(struct worker *w)
     const int shared = s->options.threads > 1;
     for (uint32_t i = 0; i < w->count; i++) {
         const struct pending *p = &w->pending[i];
+        const uint64_t *const entry = ENTRY_OF(p);
         int new;
-        while ((new = shared ? insert_shared(s, p->state, p->hash) : insert_alone(s, p->state, p->hash)) < 0) {
+        while ((new = shared ? insert_shared(s, entry, p->hash) : insert_alone(s, entry, p->hash)) < 0) {
             atomic_store(&s->want_growth, 1);
             park(w);
             if (atomic_load(&s->stop))
@@ -820,6 +823,9 @@ API struct search *search_new(const struct options *options)
         w->slots = s->slots;
         w->size = s->size;
         w->id = i;
+#ifdef MODEL_PARTIAL_ORDER
+        s->frontier_bytes += sizeof w->ahead;
+#endif
     }
     if (ok)
         return s;
@@ -883,10 +889,11 @@ API void search_sizes(uint32_t *out)
     out[3] = MODEL_BOUNDS;
 }
 
+/* Of a table that has them whole. */
 API uint64_t search_states(struct search *s, uint64_t *out, uint64_t room)
 {
     uint64_t count = 0;
-    for (uint64_t i = 0; s->slots && i < s->size + SLACK; i++)
+    for (uint64_t i = 0; SLOT_WORDS == MODEL_WORDS && s->slots && i < s->size + SLACK; i++)
         if (s->slots[i * MODEL_WORDS]) {
             if (count < room)
                 copy_state(out + count * MODEL_WORDS, s->slots + i * MODEL_WORDS);

@@ -14,6 +14,8 @@
  *                                         step led to that no property of states can see (`seen` of emit() is 0)
  *   model_canonical(state, out)           the representative of the state's orbit
  *
+ * With FINGERPRINT_KEYS (see fingerprints.py) the table has one word for a state, instead of the state.
+ *
  * A packed state must have OCCUPIED set in its first word: a free slot of the table is all zero.
  */
 #include <stdint.h>
@@ -53,6 +55,14 @@ enum property_kind { WITNESS = 0, VIOLATED_STATE = 1, VIOLATED_STEP = 2 };
 #define LINE_WORDS 8 /* of a cache line */
 #define COVER_WORDS ARRAY((MODEL_COVERS + 63) / 64)
 
+#ifdef FINGERPRINT_KEYS
+#define SLOT_WORDS 1
+#define ENTRY_OF(pending) (pending)->fingerprint
+#else
+#define SLOT_WORDS MODEL_WORDS
+#define ENTRY_OF(pending) (pending)->state
+#endif
+
 struct hit {
     uint32_t seen;
     uint32_t depth; /* of the recorded state; a violated step leads one further */
@@ -64,6 +74,9 @@ struct pending {
     uint32_t step;
     uint32_t seen; /* whether a property of states may hold or fail in it otherwise than in its source */
     uint64_t state[MODEL_WORDS];
+#ifdef FINGERPRINT_KEYS
+    uint64_t fingerprint[1];
+#endif
 };
 
 struct search;
@@ -87,6 +100,9 @@ struct worker {
     struct block *out, *free;
     struct block **full;
     uint64_t full_count, full_room;
+#ifdef MODEL_PARTIAL_ORDER
+    struct ahead ahead;
+#endif
 };
 
 static void worker_flush(struct worker *w);
@@ -97,15 +113,35 @@ static inline uint64_t multiply_mix(uint64_t a, uint64_t b)
     return (uint64_t)(product >> 64) ^ (uint64_t)product;
 }
 
-static inline uint64_t hash_state(const uint64_t *s)
+static inline uint64_t hash_words(const uint64_t *s, int count)
 {
     uint64_t h = UINT64_C(0x9e3779b97f4a7c15);
     int i = 0;
-    for (; i + 1 < MODEL_WORDS; i += 2)
+    for (; i + 1 < count; i += 2)
         h = multiply_mix(s[i] ^ h, s[i + 1] ^ UINT64_C(0xe7037ed1a0b428db));
-    if (i < MODEL_WORDS)
+    if (i < count)
         h = multiply_mix(s[i] ^ h, UINT64_C(0xa0761d6478bd642f));
     return multiply_mix(h ^ UINT64_C(0x8ebc6af09c88c6e3), UINT64_C(0x589965cc75374cc3));
+}
+
+static inline uint64_t hash_state(const uint64_t *s) { return hash_words(s, MODEL_WORDS); }
+static inline uint64_t hash_entry(const uint64_t *entry) { return hash_words(entry, SLOT_WORDS); }
+
+/* Makes what the table has for a state, and its hash. */
+static inline void pending_set(struct pending *p, const uint64_t *state)
+{
+    for (int i = 0; i < MODEL_WORDS; i++)
+        p->state[i] = state[i];
+#ifdef FINGERPRINT_KEYS
+    static const uint64_t keys[] = FINGERPRINT_KEYS;
+    unsigned __int128 sum = 0;
+    for (int i = 0; i <= MODEL_WORDS; i++)
+        sum += ((unsigned __int128)keys[2 * i] << 64 | keys[2 * i + 1]) * (i < MODEL_WORDS ? state[i] : 1);
+    p->fingerprint[0] = OCCUPIED | (uint64_t)(sum >> (128 - FINGERPRINT_BITS));
+    p->hash = hash_entry(p->fingerprint);
+#else
+    p->hash = hash_state(state);
+#endif
 }
 
 /* Home slot: monotone in the hash, so that a larger table keeps the order of its entries. */
@@ -118,16 +154,14 @@ static inline uint64_t home_slot(uint64_t hash, uint64_t size)
 static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, int seen)
 {
     struct pending *p = &w->pending[w->count];
-    for (int i = 0; i < MODEL_WORDS; i++)
-        p->state[i] = state[i];
+    pending_set(p, state);
 #ifdef MODEL_LIVENESS
     step = model_label | model_shifts << SHIFT_BITS;
     model_shifts = 0;
 #endif
     p->step = step;
     p->seen = (uint32_t)seen;
-    p->hash = hash_state(state);
-    const uint64_t *slot = w->slots + home_slot(p->hash, w->size) * MODEL_WORDS;
+    const uint64_t *slot = w->slots + home_slot(p->hash, w->size) * SLOT_WORDS;
     __builtin_prefetch(slot, 1);
     __builtin_prefetch(slot + LINE_WORDS, 1); /* probing often goes on there */
     w->steps++;

@@ -23,25 +23,39 @@ def expand(
     passing: Callable[[Emission], Iterator[str]] = ticks,
 ) -> str:
     """`timeouts` are those of process `me`, and `passing` is what time does, where they are others than usual."""
-    parts = []
-    for index, kind in e.kinds():
-        able = f"    if (!({is_able(e, kind, e.row(index, 'me', 'from'))})) continue;"
-        own = [able, *(timeouts or _timeouts)(e, index, kind), *_requests(e, index, kind)]
-        if e.model.network.is_growing_set:
-            parts.append(e.processes(index, "\n".join([*own, *from_set(e, index, kind)])))
-        else:
-            parts += [e.processes(index, "\n".join(own)), *from_links(e, index, kind)]
-    body = "\n".join([*parts, *world_steps(e), *passing(e)])
-    widest = max(1, *(row.words for row in e.layout.rows))
     return f"""
 static void model_expand(struct worker *w, const uint64_t *state)
 {{
-    static const uint64_t nothing[COVER_WORDS];
-    uint64_t from[ROW_WORDS], base[ROW_WORDS], y[{widest}];
+    uint64_t from[ROW_WORDS];
     unpack(state, from);
-    (void)nothing; (void)base; (void)y;
-{body}
+{_steps(e, timeouts or _timeouts, passing)}
 }}"""
+
+
+def steps_of_some(e: Emission) -> str:
+    """`steps_of`, for a model in which each step is one of a single process."""
+    return f"""
+static void steps_of(struct worker *w, const uint64_t *from, int64_t first, int64_t last)
+{{
+{_steps(e, _timeouts, ticks)}
+}}"""
+
+
+def _steps(e: Emission, timeouts: Timeouts, passing: Callable[[Emission], Iterator[str]]) -> str:
+    widest = max(1, *(row.words for row in e.layout.rows))
+    parts = [
+        "    static const uint64_t nothing[COVER_WORDS];",
+        f"    uint64_t base[ROW_WORDS], y[{widest}];",
+        "    (void)nothing; (void)base; (void)y;",
+    ]
+    for index, kind in e.kinds():
+        able = f"    if (!({is_able(e, kind, e.row(index, 'me', 'from'))})) continue;"
+        own = [able, *timeouts(e, index, kind), *_requests(e, index, kind)]
+        if e.model.network.is_growing_set:
+            parts.append(e.acting(index, "\n".join([*own, *from_set(e, index, kind)])))
+        else:
+            parts += [e.processes(index, "\n".join(own)), *from_links(e, index, kind)]
+    return "\n".join([*parts, *world_steps(e), *passing(e)])
 
 
 def _timeouts(e: Emission, index: int, kind: ProcessKind) -> Iterator[str]:

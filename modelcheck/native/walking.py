@@ -8,6 +8,7 @@ from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.native.behaviour import without_loops
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import Explorer, TooLarge, Words, aside, compiled
@@ -60,17 +61,6 @@ def walker(model: Model, reductions: Reductions) -> Explorer:
     return explorer
 
 
-def _without_loops(way: list[Words]) -> tuple[Words, ...]:
-    """A step may lead to the canonical state that it began in, and not be there for all states that this one stands
-    for."""
-    last = {state: number for number, state in enumerate(way)}
-    found, at = [], 0
-    while at < len(way):
-        found.append(way[at])
-        at = last[way[at]] + 1
-    return tuple(found)
-
-
 def walk(
     explorer: Explorer, limits: Limits, seed: int, walks: int = 0, watch: Callable[[Progress], None] | None = None
 ) -> Found:
@@ -111,7 +101,7 @@ def walk(
         states = (c_uint64 * (now.length * width))()
         if now.length:
             library.walks_way(running, states)
-        way = _without_loops([tuple(states[i * width : (i + 1) * width]) for i in range(now.length)])
+        way = without_loops([tuple(states[i * width : (i + 1) * width]) for i in range(now.length)])
         hits = [
             Hit(checked, 0, None)
             for number, checked in enumerate(emitted.checked)

@@ -63,7 +63,7 @@ def _struck(e: Emission, index: int, kind: ProcessKind, step: ProcessStep, base:
     name = "start" if step.starts else "nothing"
     spared = [f"me == {one.number}" for one in e.model.spared if one.kind == kind.name and fault == "FAULT"]
     skipped = f"if ({' || '.join(spared)}) continue;" if spared else ""
-    return e.processes(
+    return e.acting(
         index,
         f"""
         {skipped}

@@ -11,6 +11,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.analysis.dead_messages import looks_at_network
 from oneleader.modelcheck.analysis.number_bounds import caps
+from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.liveness import late_model
 from oneleader.modelcheck.liveness.futures import Future, futures
 from oneleader.modelcheck.liveness.late_outcome import Late
@@ -22,7 +23,7 @@ from oneleader.modelcheck.search.alarm import unhurried
 from oneleader.modelcheck.search.beginnings import beginnings, bounds_of_given
 from oneleader.modelcheck.search.engines import Choice, Wanted, engine_for
 from oneleader.modelcheck.search.memory import free_memory
-from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Progress, Status
+from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Progress, Status, described_chance, omission_of
 from oneleader.modelcheck.search.sampling import Sampling, sampling_engine
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Coverage, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -258,7 +259,7 @@ def explore(
         limits.threads if engine.name == "native" else 1,
         engine.symmetric,
         engine.symmetry,
-        engine.reductions,
+        engine.reductions + (() if outcome.reduced_after is None else (PARTIAL_ORDER,)),
         outcome,
         answer,
         reason,
@@ -376,8 +377,9 @@ def _exploration_answer(
     if hit is not None:
         reason = f"{hit.checked.name}: violated after {hit.length} step{'' if hit.length == 1 else 's'}"
         if trace is None:
+            reason = reason if hit.is_shortest else f"{hit.checked.name}: violated"
             reason += "; its trace was not found again within the limits"
-        elif outcome.sampled is not None and not outcome.sampled.is_shortest:
+        elif not hit.is_shortest or (outcome.sampled is not None and not outcome.sampled.is_shortest):
             reason += "; a shorter run may exist"
         return Answer.VIOLATED, reason
     if apart:
@@ -400,7 +402,7 @@ def _exploration_answer(
         case Status.DEPTH:
             return Answer.UNKNOWN, f"not explored beyond depth {depth}"
         case Status.EXHAUSTED:
-            return Answer.HOLDS, "every reachable state within the bounds was explored"
+            return Answer.HOLDS, _all_explored([outcome])
         case Status.VIOLATION | Status.WALKS:
             raise AssertionError("a search that ends at a violation says which, and does not walk")
         case _:
@@ -421,7 +423,7 @@ def _results(model: Model, outcome: Outcome, apart: bool, liveness: tuple[Future
             result = Result.UNDECIDED
         else:
             result = Result.HOLDS if item.is_violation else Result.NOT_WITNESSED
-        length = hit.length if hit is not None else None
+        length = hit.length if hit is not None and hit.is_shortest else None
         if outcome.sampled is not None and not (item.is_violation and outcome.sampled.is_shortest):
             length = None
         yield PropertyResult(item.name, kind, item.text, result, length, _stated_without(item.declared))
@@ -472,12 +474,21 @@ def answer_of(explorations: list[Exploration], coverage: Coverage) -> tuple[Answ
         for exploration in explorations:
             if exploration.answer is wanted and not (wanted is Answer.UNKNOWN and exploration.model.for_proofs):
                 return wanted, f"{described_sizes(exploration.model)}: {exploration.reason}"
+    outcomes = [one.outcome for one in explorations if one.outcome is not None]
     if coverage.missing or coverage.unwitnessed:
-        return Answer.VIOLATED, "vacuous: something that should happen never does within the bounds"
-    said = "every reachable state within the bounds was explored"
+        chance = omission_of(outcomes)
+        unless = "" if chance is None else f", unless hash compaction left it out: {described_chance(chance)}"
+        return Answer.VIOLATED, f"vacuous: something that should happen never does within the bounds{unless}"
+    said = _all_explored(outcomes)
     if any(one.answer is Answer.UNKNOWN for one in explorations):
         said += ", but not for all of what only a proof needs"
     return Answer.HOLDS, said
+
+
+def _all_explored(outcomes: list[Outcome]) -> str:
+    chance = omission_of(outcomes)
+    unless = "" if chance is None else f", unless hash compaction left some out: {described_chance(chance)}"
+    return f"every reachable state within the bounds was explored{unless}"
 
 
 def described_sizes(model: Model) -> str:

@@ -3,25 +3,28 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from pathlib import Path
-from typing import Literal, Protocol
+from typing import Literal
 
 from oneleader import how_to_install
-from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, reductions_of, steps_commute
 from oneleader.modelcheck.native.behaviour import concrete
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler, NoSuchCompiler
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, TooLarge, compiled, explorer
+from oneleader.modelcheck.native.fingerprints import chance_of_omission
 from oneleader.modelcheck.native.kept import KeptSearch, NotKept, keeping
 from oneleader.modelcheck.native.part import in_parts
-from oneleader.modelcheck.native.state_layout import Unsupported
+from oneleader.modelcheck.native.partial_order.unfolded import as_asked, unfolded
+from oneleader.modelcheck.native.state_layout import Layout, Unsupported
 from oneleader.modelcheck.parts.search import PartedSearch, Spread
-from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Progress
+from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Watch
 from oneleader.modelcheck.search.python_engine import PythonSearch
+from oneleader.modelcheck.search.reducing import ReducingSearch, Search
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 
@@ -30,7 +33,8 @@ HOW_TO_GET_A_COMPILER = (
     f"install gcc or clang, or ziglang: {how_to_install('compiler')}"
 )
 
-Watch = Callable[[Progress], None]
+REDUCED_AFTER = 500_000
+"""States of a plain search: they take about as long as it does to compile one with partial order reduction."""
 
 
 class Wanted(Enum):
@@ -39,21 +43,6 @@ class Wanted(Enum):
     AUTO = "auto"
     NATIVE = "native"
     PYTHON = "python"
-
-
-class Running(Protocol):
-    """A search of either engine. `remarks` is what the person should know once it has run."""
-
-    @property
-    def remarks(self) -> tuple[str, ...]: ...
-
-    def run(self, watch: Watch | None = None) -> Outcome:
-        """Searches; to be called once."""
-        ...
-
-    def trace(self, hit: Hit) -> Trace | None:
-        """The behaviour up to a hit; None where memory does not suffice to find it again."""
-        ...
 
 
 @dataclass(frozen=True)
@@ -66,15 +55,19 @@ class Engine:
     symmetry: str
     reductions: tuple[str, ...]
     remarks: tuple[str, ...]
-    search: Callable[[Limits], AbstractContextManager[Running]] = field(repr=False)
+    search: Search = field(repr=False)
 
 
 @dataclass(frozen=True)
 class Choice:
-    """What of it the person wants; `reductions` are names of `modelcheck.analysis.reductions`."""
+    """What of it the person wants; `reductions` are names of `modelcheck.analysis.reductions`. With all of them, a
+    search turns to partial order reduction after so many states, if any are said. `fingerprints` is the seed of hash
+    compaction."""
 
     engine: Wanted = Wanted.AUTO
     reductions: frozenset[str] = ALL
+    reduced_after: int | None = REDUCED_AFTER
+    fingerprints: int | None = None
 
 
 class NoEngine(Exception):
@@ -86,12 +79,13 @@ def engine_for(
 ) -> Engine:
     """The engine for a model that is searched for so many seconds, or without an end; kept in a folder; spread over
     disks and workers. Raises NoEngine where the native one is asked for, or needed for that, and cannot be had."""
-    if kept is not None or spread is not None:
+    if kept is not None or spread is not None or choice.fingerprints is not None:
         try:
             # With time, other reductions might be found than those of what is kept.
             return native_engine(model, choice, seconds if kept is None else 0.0, kept, spread)
         except (NoCompiler, CompilerFailed, Unsupported) as problem:
             option = "--resume" if spread is None else "--on" if spread.team.where else "--disk"
+            option = option if choice.fingerprints is None else "--hash-compaction"
             raise NoEngine(f"{option} needs the native engine: {problem}") from problem
     if choice.engine is Wanted.PYTHON:
         return python_engine(model)
@@ -128,11 +122,33 @@ def native_engine(
     began = time.monotonic()
     reductions = reductions_of(model, choice.reductions, seconds)
     spent = time.monotonic() - began
+    if Layout(model, reductions.armed).words > 1:  # or a state is no larger than its fingerprint
+        reductions = replace(reductions, fingerprints=choice.fingerprints)
+    plain = _native_search(model, reductions, kept, spread)
+    after = choice.reduced_after if choice.reductions == ALL and steps_commute(model) else None
+
+    def reduced() -> Search:
+        try:
+            return _native_search(model, replace(reductions, partial_order=True), kept, spread)
+        except (NoCompiler, CompilerFailed) as problem:
+            raise NoEngine(f"{problem}; --without partial-order may help") from problem
+
+    def search(limits: Limits) -> AbstractContextManager[Running]:
+        left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
+        if after is None or limits.max_depth is not None or not limits.stop_at_violation:
+            return plain(left)
+        return ReducingSearch(plain, reduced, after, left)
+
+    in_force = tuple(sorted(reductions.names - {SYMMETRY}))
+    return Engine("native", reductions.symmetry, symmetry_of(model, choice), in_force, reductions.left_out, search)
+
+
+def _native_search(model: Model, reductions: Reductions, kept: Path | None, spread: Spread | None) -> Search:
+    """Compiles it. Raises NoCompiler, CompilerFailed or Unsupported."""
     if spread is not None:
         native = compiled(in_parts(emit(model, reductions)))
     else:
         native = explorer(model, reductions) if kept is None else keeping(emit(model, reductions))
-    in_force = tuple(sorted(native.reductions.names - {SYMMETRY}))
 
     def opened(limits: Limits) -> NativeSearch | PartedSearch:
         if spread is not None:
@@ -141,22 +157,22 @@ def native_engine(
 
     @contextmanager
     def search(limits: Limits) -> Iterator[Running]:
-        left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
         try:
-            with opened(left) as running:
+            with opened(limits) as running:
                 yield _Native(running)
         except NotKept as problem:
             raise NoEngine(f"--resume: {problem}") from problem
 
-    symmetric, symmetry = native.reductions.symmetry, symmetry_of(model, choice)
-    return Engine("native", symmetric, symmetry, in_force, reductions.left_out, search)
+    return search
 
 
 class _Native:
     """A native search whose traces are behaviours of the reference semantics."""
 
     def __init__(self, search: NativeSearch | PartedSearch) -> None:
-        self._search = search
+        self._search, self._explorer = search, search.explorer
+        self._as_found: dict[Hit, Hit] = {}
+        """The hits of a search with partial order reduction, by what they are to whoever has asked."""
 
     @property
     def remarks(self) -> tuple[str, ...]:
@@ -164,15 +180,24 @@ class _Native:
 
     def run(self, watch: Watch | None = None) -> Outcome:
         try:
-            return self._search.run(watch)
+            outcome = self._search.run(watch)
         except TooLarge as problem:
             raise NoEngine(f"{problem}, which only the Python engine can hold: --engine python") from problem
         except (NoCompiler, CompilerFailed) as problem:
             raise NoEngine(f"a worker cannot compile the model: {problem}") from problem
+        if self._explorer.reductions.partial_order:
+            self._as_found = {as_asked(self._explorer, hit): hit for hit in outcome.hits}
+            outcome = replace(outcome, hits=tuple(self._as_found))
+        if self._explorer.reductions.fingerprints is not None:
+            outcome = replace(outcome, omission=chance_of_omission(outcome.states))
+        return outcome
 
     def trace(self, hit: Hit) -> Trace | None:
-        path = self._search.trace(hit)
-        return None if path is None else concrete(self._search.explorer, path, hit)
+        found = self._as_found.get(hit, hit)
+        path = self._search.trace(found)
+        if path is None:
+            return None
+        return (unfolded if self._explorer.reductions.partial_order else concrete)(self._explorer, path, found)
 
 
 def symmetry_of(model: Model, choice: Choice) -> str:

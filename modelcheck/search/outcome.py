@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import Enum
-from typing import Any
+from typing import Any, Protocol
 
 from oneleader.modelcheck.semantics.properties import Checked
+from oneleader.modelcheck.traces.trace import Trace
 
 
 class Status(Enum):
@@ -48,11 +50,13 @@ class Progress:
 @dataclass(frozen=True)
 class Hit:
     """A property found (violated, or witnessed) after `length` steps. `state` is the engine's own form of the state;
-    for what a step violates, of the state before it (`length` counts the step, too)."""
+    for what a step violates, of the state before it (`length` counts the step, too). Unless it `is_shortest`, the
+    length says nothing before a run has been made of it."""
 
     checked: Checked
     length: int
     state: Any
+    is_shortest: bool = True
 
 
 @dataclass(frozen=True)
@@ -81,6 +85,10 @@ class Outcome:
     sampled: Sampled | None = None
     """Where states were met by chance: then `states` are those that were told apart, and `levels` has them by the depth
     at which they were met first."""
+    reduced_after: int | None = None
+    """Where the figures are of partial order reduction: how many states a plain search had found before."""
+    omission: float | None = None
+    """With hash compaction: the chance, at most, that a state was taken for another, and left out."""
 
     @property
     def depth(self) -> int:
@@ -95,3 +103,33 @@ class Outcome:
     @property
     def witnesses(self) -> tuple[Hit, ...]:
         return tuple(h for h in self.hits if not h.checked.is_violation)
+
+
+def omission_of(outcomes: Iterable[Outcome]) -> float | None:
+    """The chance, at most, that one of them has left out a state; None where none can have."""
+    chances = [outcome.omission for outcome in outcomes if outcome.omission is not None]
+    return min(sum(chances), 1.0) if chances else None
+
+
+def described_chance(chance: float) -> str:
+    """Rounded so that it stays true."""
+    digits = str(int(1 / chance)) if chance else "1" + "0" * 18
+    return f"the chance of that is at most 1 in {int(digits[:2].ljust(len(digits), '0')):,}"
+
+
+Watch = Callable[[Progress], None]
+
+
+class Running(Protocol):
+    """A search of either engine. `remarks` is what the person should know once it has run."""
+
+    @property
+    def remarks(self) -> tuple[str, ...]: ...
+
+    def run(self, watch: Watch | None = None) -> Outcome:
+        """Searches; to be called once."""
+        ...
+
+    def trace(self, hit: Hit) -> Trace | None:
+        """The behaviour up to a hit; None where memory does not suffice to find it again."""
+        ...

@@ -14,8 +14,8 @@ from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.engine import Explorer, NativeSearch, TooLarge
 from oneleader.modelcheck.native.state_layout import Unsupported
 from oneleader.modelcheck.native.walking import walk, walker
-from oneleader.modelcheck.search.engines import Choice, Engine, NoEngine, Running, Wanted, Watch, symmetry_of
-from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Status
+from oneleader.modelcheck.search.engines import Choice, Engine, NoEngine, Wanted, symmetry_of
+from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Status, Watch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.shortened import shortened
 from oneleader.modelcheck.traces.trace import Trace

@@ -12,7 +12,7 @@ from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
 from oneleader.modelcheck.liveness.recovers import Found
 from oneleader.modelcheck.liveness.stays_outcome import Stayed
 from oneleader.modelcheck.search.checks import described_sizes
-from oneleader.modelcheck.search.outcome import Status
+from oneleader.modelcheck.search.outcome import Status, omission_of
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import quorum_definitions
@@ -29,7 +29,8 @@ def report(verdict: Verdict) -> str:
 def _lines(verdict: Verdict) -> Iterator[str]:
     protocol = verdict.protocol
     yield f"{protocol.name}: {verdict.answer.value} (check {verdict.check}; spec {protocol.source.sha256[:12]})"
-    if verdict.answer is not Answer.HOLDS:
+    outcomes = (one.outcome for one in verdict.explorations if one.outcome is not None)
+    if verdict.answer is not Answer.HOLDS or omission_of(outcomes) is not None:
         yield f"  {verdict.reason}"
     told: list[Exploration] = []
     for exploration in verdict.explorations:
@@ -101,11 +102,15 @@ def exploration_lines(
         threads = ", 1 thread" if exploration.threads == 1 else f", {exploration.threads} threads"
         reductions = "; ".join(exploration.reductions) or "none"
         yield f"    engine: {exploration.engine}{threads if measured else ''}; reductions: {reductions}"
+        if outcome.reduced_after is not None:
+            plainly = f"after {outcome.reduced_after:,} states it began anew with partial order reduction"
+            yield f"    {plainly}: a state or step stands for many"
         for bound in sorted(outcome.reached):
             stops = ", and time may stop there" if model.protocol.clocks is not None else ""
             yield f"    the bound {bound} was reached: nothing is said of runs that pass it{stops}"
         if outcome.status is Status.EXHAUSTED and not outcome.reached:
-            yield "    no bound was reached: these are all the states that there are"
+            is_whole = outcome.reduced_after is None and outcome.omission is None
+            yield "    no bound was reached" + ": these are all the states that there are" * is_whole
     for found in exploration.liveness:
         yield from _future_lines(found, measured)
     for remark in exploration.remarks:

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, UnsetType
 
-from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY
+from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
 from oneleader.modelcheck.liveness.futures import Future
 from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
@@ -189,6 +189,16 @@ class Search(Part):
     seconds: Seconds
     bytes: Annotated[Count, said("Of the table of states.")]
     sampled: Annotated[SampledPart | UnsetType, said("With `--sample`; else left out.")] = UNSET
+    reduced_after: Annotated[
+        Count | UnsetType,
+        said(
+            "Where states, steps and depths are those of partial order reduction, of which each stands for many: the "
+            "states of the plain search before it. Else left out."
+        ),
+    ] = UNSET
+    chance_of_omission: Annotated[
+        float | UnsetType, said("With `--hash-compaction`: at most, that a state was left out. Else left out.")
+    ] = UNSET
 
 
 class PropertyFound(Part):
@@ -196,7 +206,7 @@ class PropertyFound(Part):
     kind: Annotated[str, one_of(*(kind.value for kind in PropertyKind), STANDARD)]
     text: str
     result: Result
-    length: Annotated[Count | None, said("Steps of the shortest violation or witness.")]
+    length: Annotated[Count | None, said("Steps of the shortest violation or witness; null where they are not known.")]
     without: Annotated[list[str], said("The faults without which the property is stated.")]
 
 
@@ -211,7 +221,7 @@ class ExplorationPart(Part):
     symmetric: Annotated[bool, said("Whether states are counted up to symmetry.")]
     symmetry: Annotated[str, said("Over which kinds, or why not.")]
     reductions: Annotated[
-        list[Annotated[str, one_of(*sorted(ALL - {SYMMETRY}))]], said("Those in force, beside symmetry.")
+        list[Annotated[str, one_of(*sorted(ALL - {SYMMETRY}), PARTIAL_ORDER)]], said("Those in force, beside symmetry.")
     ]
     remarks: list[str]
     search: Search | None
@@ -358,6 +368,8 @@ def _search(outcome: Outcome) -> Search:
         seconds=outcome.seconds,
         bytes=outcome.bytes,
         sampled=UNSET if sampled is None else SampledPart(sampled.seed, sampled.walks, sampled.is_shortest),
+        reduced_after=UNSET if outcome.reduced_after is None else outcome.reduced_after,
+        chance_of_omission=UNSET if outcome.omission is None else outcome.omission,
     )
 
 

@@ -16,6 +16,7 @@ MEASURED = (
     "lease_failover",
     "many_elections",
     "recorder",
+    "reduction",
     "kept",
     "disk",
     "cluster",

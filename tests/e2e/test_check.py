@@ -94,6 +94,18 @@ def test_a_search_goes_on_where_it_has_ended(tmp_path: Path) -> None:
     assert not (tmp_path / "kept").exists()
 
 
+@pytest.mark.slow
+@needs_compiler
+def test_a_reduced_search_goes_on_where_it_has_ended(tmp_path: Path) -> None:
+    asked = RAFT, "--within", "5 nodes, term <= 3", "-p", "one_leader_per_token", "--reduce-after", "5", "--json"
+    kept = (*asked, "--resume", str(tmp_path / "kept"))
+    assert run(*kept, "--memory", "4M", "--threads", "1").returncode == UNKNOWN
+    done, whole = (json.loads(run(*one).stdout)["explorations"][0] for one in (kept, asked))
+    assert any("it went on from depth" in remark for remark in done["remarks"])
+    assert (done["answer"], done["search"]["levels"]) == (whole["answer"], whole["search"]["levels"])
+    assert "partial order" in done["reductions"]
+
+
 def test_a_protocol_that_is_violated(forgetful: str) -> None:
     done = run(forgetful, "--check", "quick")
     assert done.returncode == VIOLATED
@@ -193,6 +205,10 @@ def test_files_that_are_no_specs(tmp_path: Path) -> None:
         (("--check", "quick", "--without", "luck"), "--without"),
         (("--check", "quick", "--within", "3 nodes, term <= 2"), "leave out --check"),
         (("--sample", "--for", "1 min"), "which --sample cannot say"),
+        (("--reduce-after", "0"), "--reduce-after: expected 1 or more"),
+        (("--reduce-after", "5", "--without", "symmetry"), "leave out --without"),
+        (("--hash-compaction", "--disk", "."), "is for a search in memory"),
+        (("--hash-compaction", "--for", "1 min"), "leave out --hash-compaction"),
         (("--resume", "spec"), "name a new folder"),
         (("--quick",), "--quick"),
     ],

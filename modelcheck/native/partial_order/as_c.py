@@ -1,0 +1,121 @@
+"""What the C files here need to know of a model, as C."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import accumulate
+
+from oneleader.modelcheck.analysis.sights import Places, sight_of
+from oneleader.modelcheck.native.checks import is_found, messages_looked_at, read_masks
+from oneleader.modelcheck.native.emission import Emission
+from oneleader.modelcheck.native.reduce import needed_by
+from oneleader.modelcheck.native.rows import block_masks
+from oneleader.modelcheck.native.source import source
+from oneleader.modelcheck.native.steps import steps_of_some
+from oneleader.modelcheck.semantics.properties import Checked
+from oneleader.spec.environment import Forgets, forgotten
+from oneleader.spec.types import NatType
+
+
+def definitions(e: Emission) -> str:
+    """Comes before the search's own: a thread has room for what it holds."""
+    layout = e.layout
+    return (
+        f"#define MODEL_PARTIAL_ORDER\n#define PROCESSES {sum(e.model.sizes)}\n#define LOCAL_WORDS {_widest(e)}\n"
+        f"#define WORLD_AT {layout.offsets[-1]}\n#define WORLD_WORDS {layout.rows[-1].words}\n"
+        + source("partial_order/held.h")
+    )
+
+
+def expand(e: Emission) -> str:
+    """`model_expand`, with all that it calls."""
+    layout, kinds = e.layout, len(e.model.sizes)
+    of_each = [(index, number) for index, size in enumerate(e.model.sizes) for number in range(size)]
+    looks_at_steps = any(item.in_step and item.declared is not None for item in e.properties)
+    parts = "\n".join(source(f"partial_order/{name}.c") for name in ("follow", "look", "circles", "expand"))
+    masks = f"[{kinds}][LOCAL_WORDS]"
+    found = "\n".join(
+        f"    case {number}: return {is_found(e, item)};" for number, item in enumerate(e.properties) if number
+    )
+    return f"""
+{_by_process("KIND_OF", [index for index, _ in of_each])}
+{_by_process("WORDS_OF", [layout.rows[index].words for index, _ in of_each])}
+{_by_process("ROW_OF", [layout.offsets[index] + number * layout.rows[index].words for index, number in of_each])}
+#define LOOKS_AT_STEPS {int(looks_at_steps)}
+#define LOOKS_AT_MESSAGES {int(bool(messages_looked_at(e)))}
+static const uint64_t sent_bits{masks} = {_table(e, _blocks(e, "sent_"))};
+static const uint64_t led_bits{masks} = {_table(e, _blocks(e, "led"))};
+static const uint64_t lasting_bits{masks} = {_table(e, _lasting(e))};
+
+/* It is asked about the processes from `first` to before `last`, or about nobody; a step, if it changes what is
+ * `judged`. One that `is_alone` sees nothing of the others. */
+static const struct sight {{
+    uint32_t in_step, is_alone, first, last;
+    uint64_t own{masks}, others{masks}, judged{masks};
+}} sights[] = {{{", ".join(_sight(e, item) for item in e.properties)}}};
+
+static inline int is_found(uint32_t property, const uint64_t *from, const uint64_t *rows, int64_t me)
+{{
+    switch (property) {{
+{found}
+    }}
+    return 0;
+}}
+{steps_of_some(e)}
+{needed_by(layout, e.reductions.messages)}
+
+{parts}"""
+
+
+def _widest(e: Emission) -> int:
+    return max(1, *(row.words for row in e.layout.rows[:-1]))
+
+
+def _by_process(name: str, values: list[int]) -> str:
+    """A macro; one that the compiler can see through, where the values are evenly spaced."""
+    first, step = values[0], values[1] - values[0] if len(values) > 1 else 0
+    if values == [first + step * number for number in range(len(values))]:
+        return f"#define {name}(p) ({first} + {step} * (int)(p))"
+    return f"static const int all_{name}[] = {{{', '.join(map(str, values))}}};\n#define {name}(p) all_{name}[p]"
+
+
+Bits = Iterable[tuple[int, dict[int, int]]]
+"""Masks by the word of a row, each with the number of its kind."""
+
+
+def _table(e: Emission, bits: Bits) -> str:
+    rows = [[0] * _widest(e) for _ in e.model.sizes]
+    for index, masks in bits:
+        for word, mask in masks.items():
+            rows[index][word] |= mask
+    return "{" + ", ".join("{" + ", ".join(f"UINT64_C({hex(mask)})" for mask in row) + "}" for row in rows) + "}"
+
+
+def _blocks(e: Emission, beginning: str) -> Iterator[tuple[int, dict[int, int]]]:
+    for index, row in enumerate(e.layout.rows[:-1]):
+        yield from ((index, block_masks(block)) for name, block in row.blocks.items() if name.startswith(beginning))
+
+
+def _lasting(e: Emission) -> Iterator[tuple[int, dict[int, int]]]:
+    """A guess, on which nothing but the effort depends: what a process cannot forget, and is durable or a number."""
+    for index, kind in e.kinds():
+        forgets = forgotten([fault for fault in e.model.faults if fault.up_to is None], kind.name)
+        for variable in kind.variables:
+            stays = variable.durable or (Forgets.MEMORY not in forgets and isinstance(variable.type, NatType))
+            if stays and Forgets.DISK not in forgets:
+                yield index, read_masks(e, kind.name, variable.name)
+
+
+def _sight(e: Emission, item: Checked) -> str:
+    sight = sight_of(e.model.protocol, item)
+    firsts = [0, *accumulate(e.model.sizes)]
+    index = None if sight.about is None else e.model.kind_index[sight.about]
+    first, last = (firsts[-1], firsts[-1] + 1) if index is None else firsts[index : index + 2]
+    always = [*_blocks(e, "led"), *(_blocks(e, "sent_") if messages_looked_at(e) else ())]
+
+    def read(places: Places) -> list[tuple[int, dict[int, int]]]:
+        return [(e.model.kind_index[kind], read_masks(e, kind, name)) for kind, name in places]
+
+    tables = [*always, *read(sight.own)], [*always, *read(sight.others)], read(sight.own)
+    numbers = f"{int(item.in_step)}, {int(sight.is_alone)}, {first}, {last}"
+    return f"\n    {{{numbers}, {', '.join(_table(e, bits) for bits in tables)}}}"

@@ -1,0 +1,153 @@
+/* What a process can do and come back from, it does at once: all is sent that it sends on such circles, and it holds
+ * the least of all that lie on them. The state is then one that can be reached, and stands for all that it stood for. */
+
+static inline void step_circled(struct graph *g, const uint64_t *rows)
+{
+    const uint32_t p = g->process;
+    const struct held *first = &g->held[0];
+    const uint64_t *const sending = rows + ROW_OF(p), *const sent = sent_bits[KIND_OF(p)];
+    uint64_t row[LOCAL_WORDS], leaves = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
+    for (int i = 0; i < WORDS_OF(p); i++) {
+        row[i] = (sending[i] & ~sent[i]) | (first->row[i] & sent[i]);
+        leaves |= (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
+    }
+    if (leaves)
+        return;
+    const uint32_t to = held_number(g, row, first->world, 0);
+    move_add(g, to, same_words(row, sending, WORDS_OF(p)) ? to : held_number(g, sending, first->world, 1));
+}
+
+static inline void step_ahead(struct worker *w, const uint64_t *rows)
+{
+    if (w->ahead.doing == FOLLOWING)
+        step_followed(&w->ahead, rows);
+    else
+        step_circled(&w->ahead.circled, rows);
+}
+
+/* For all from which moves lead to the goal, 1 + the number of the first move of one such way; else 0. */
+static void ways_to(const struct graph *g, uint32_t goal, uint32_t *by)
+{
+    memset(by, 0, g->held_count * sizeof *by);
+    by[goal] = UINT32_MAX;
+    for (int more = 1; more;) {
+        more = 0;
+        for (uint32_t i = 0; i < g->move_count; i++)
+            if (by[g->moves[i].to] && !by[g->moves[i].from]) {
+                by[g->moves[i].from] = i + 1;
+                more = 1;
+            }
+    }
+}
+
+/* Gives a process the variables of a row, and adds what that has sent. */
+static inline void row_take(uint64_t *rows, uint32_t p, const uint64_t *row)
+{
+    for (int i = 0; i < WORDS_OF(p); i++)
+        rows[ROW_OF(p) + i] = (rows[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i]) | row[i];
+}
+
+static void way_between(const struct graph *g, uint32_t from, uint32_t to, uint64_t *rows, struct way *way)
+{
+    uint32_t by[MOST_HELD];
+    ways_to(g, to, by);
+    for (; from != to; from = g->moves[by[from] - 1].to) {
+        row_take(rows, g->process, g->held[g->moves[by[from] - 1].sending].row);
+        way_add(way, rows);
+    }
+}
+
+static inline int row_less(uint32_t p, const uint64_t *one, const uint64_t *other)
+{
+    for (int i = 0; i < WORDS_OF(p); i++)
+        if (one[i] != other[i])
+            return one[i] < other[i];
+    return 0;
+}
+
+/* Takes a process round its circles. `given` are the rows with nothing but what its steps depend on. A part of its graph
+ * is enough: circles that are missed cost states, and nothing else. */
+static void circle_round(struct worker *w, uint32_t p, const uint64_t *given, uint64_t *rows, struct way *way)
+{
+    struct graph *g = &w->ahead.circled;
+    uint32_t back[MOST_HELD], least = 0, at = 0;
+    graph_clear(g);
+    w->ahead.doing = CIRCLING;
+    graph_add(w, g, p, given);
+    w->ahead.doing = STEPPING;
+    ways_to(g, 0, back);
+    for (const struct move *m = g->moves; m < g->moves + g->move_count; m++) {
+        if (!back[m->to])
+            continue;
+        if (row_less(p, g->held[m->to].row, g->held[least].row))
+            least = m->to;
+        uint64_t news = 0;
+        for (int i = 0; i < WORDS_OF(p); i++)
+            news |= g->held[m->sending].row[i] & ~rows[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
+        if (!news)
+            continue;
+        if (way)
+            way_between(g, at, m->from, rows, way);
+        row_take(rows, p, g->held[m->sending].row);
+        if (way)
+            way_add(way, rows);
+        at = m->to;
+    }
+    if (way)
+        way_between(g, at, least, rows, way);
+    row_take(rows, p, g->held[least].row);
+}
+
+/* As circle_round; most have been taken before. */
+static inline void circle_known(struct worker *w, uint32_t p, const uint64_t *given, uint64_t *rows)
+{
+    uint64_t packed[MODEL_WORDS];
+    pack(given, packed);
+    const uint64_t hash = hash_state(packed) + p * UINT64_C(0x9e3779b97f4a7c15);
+    struct circle *c = &w->ahead.circles[home_slot(hash, CIRCLES_KNOWN)];
+    if (c->process != p || !same_words(c->given, packed, MODEL_WORDS)) {
+        uint64_t after[ROW_WORDS];
+        memcpy(after, given, sizeof after);
+        circle_round(w, p, given, after, NULL);
+        copy_words(c->given, packed, MODEL_WORDS);
+        copy_words(c->row, after + ROW_OF(p), WORDS_OF(p));
+        c->process = p;
+    }
+    row_take(rows, p, c->row);
+}
+
+/* Takes all round for whom something is different from `before` (without it, all), until nothing new is sent. A way, if
+ * there is one, gets each step. */
+static void circles_round(struct worker *w, const uint64_t *before, uint64_t *rows, struct way *way)
+{
+    if (LOOKS_AT_MESSAGES)
+        return;
+    uint64_t last[ROW_WORDS], begun[ROW_WORDS];
+    for (int i = 0; i < ROW_WORDS; i++)
+        last[i] = before ? before[i] : ~rows[i];
+    for (int is_first = 1, more = 1; more; is_first = 0) {
+        memcpy(begun, rows, sizeof begun);
+        more = 0;
+        for (uint32_t p = 0; p < PROCESSES; p++) {
+            uint64_t given[ROW_WORDS] = {0}, different = 0;
+            needed_by(p, rows, given);
+            for (int i = 0; i < ROW_WORDS; i++)
+                different |= given[i] & (begun[i] ^ last[i]);
+            for (int i = 0; i < WORDS_OF(p); i++) {
+                given[ROW_OF(p) + i] |= ~sent_bits[KIND_OF(p)][i];
+                different |= is_first ? (begun[ROW_OF(p) + i] ^ last[ROW_OF(p) + i]) & ~sent_bits[KIND_OF(p)][i] : 0;
+            }
+            if (!different)
+                continue;
+            for (int i = 0; i < ROW_WORDS; i++)
+                given[i] = i < WORLD_AT ? given[i] & rows[i] : rows[i];
+            if (way)
+                circle_round(w, p, given, rows, way);
+            else
+                circle_known(w, p, given, rows);
+            for (int i = 0; i < WORDS_OF(p); i++)
+                more |= ((begun[ROW_OF(p) + i] ^ rows[ROW_OF(p) + i]) & sent_bits[KIND_OF(p)][i]) != 0;
+        }
+        memcpy(last, begun, sizeof last);
+    }
+}

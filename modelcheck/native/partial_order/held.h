@@ -1,0 +1,72 @@
+/* What a thread holds while it expands one state with partial order reduction. docs/partial-order.md says why that is
+ * sound.
+ *
+ * A step is *heard* if it sends something new that is not dead, has somebody lead with a new token, or uses up a
+ * counted fault; else it is *silent*. A stored state stands for all that silent steps lead to from it. These are never
+ * made: each process is followed by itself (follow.c), and properties are asked of the combinations that they can tell
+ * apart (look.c). A successor is what one heard step leads to after any silent ones of the same process (expand.c), with
+ * all sent that a process can send and come back to where it was (circles.c).
+ *
+ * The model defines
+ *   PROCESSES, KIND_OF(p), ROW_OF(p), WORDS_OF(p)    processes are counted through all kinds
+ *   WORLD_AT, WORLD_WORDS                            the row that counts faults
+ *   sent_bits[kind], led_bits[kind]                  the bits of a row that others depend on
+ *   lasting_bits[kind]                               those that hardly ever come back to what they were
+ *   needed_by(p, rows, bits)                         the messages to a process that are not dead
+ *   steps_of(worker, from, first, last)              tries the steps of some processes; each ends in step_ahead()
+ *   sights[property]                                 what it sees
+ *   is_found(property, from, rows, me)               whether it is violated or witnessed
+ */
+#include <stdint.h>
+
+#ifndef MOST_HELD
+#define MOST_HELD 2048
+#endif
+#define MOST_MOVES (8 * MOST_HELD)
+#define HELD_SLOTS (2 * MOST_HELD)
+#define CIRCLES_KNOWN ((1 << 20) / sizeof(struct circle) + 1)
+
+/* What a process may come to hold: by silent steps alone, or by those and then one that `is_heard`. */
+struct held {
+    uint64_t row[LOCAL_WORDS], world[WORLD_WORDS ? WORLD_WORDS : 1];
+    uint16_t process, came_from, slot, is_heard;
+};
+
+/* By numbers among what is held. In a circle, `to` has none of what the step has sent, and `sending` has all. */
+struct move {
+    uint16_t from, to, sending;
+};
+
+struct graph {
+    uint32_t process, first, at; /* whose steps are being tried, what it held at first, and from where they are */
+    uint32_t held_count, move_count;
+    int is_full;
+    uint16_t slots[HELD_SLOTS]; /* 1 + a number among what is held, by its hash; or 0 */
+    struct move moves[MOST_MOVES];
+    struct held held[MOST_HELD];
+};
+
+/* The row that a process gets, by what it holds and may be given. */
+struct circle {
+    uint64_t given[MODEL_WORDS], process, row[LOCAL_WORDS];
+};
+
+/* States of a run, each one step from the last; more may be counted than there is room for. */
+struct way {
+    uint64_t *states, count, room;
+};
+
+struct ahead {
+    enum { STEPPING, FOLLOWING, CIRCLING } doing;
+    uint32_t first_held[PROCESSES + 1], first_move[PROCESSES + 1];
+    uint64_t kept[ROW_WORDS];  /* all bits but those of dead messages */
+    uint16_t shown[PROCESSES]; /* what those processes hold that had to move for something to be found */
+    uint32_t shown_count;
+    struct graph followed, circled;
+    struct move views[2 * (MOST_HELD + MOST_MOVES)];
+    struct circle circles[CIRCLES_KNOWN];
+};
+
+struct worker;
+static inline void step_ahead(struct worker *w, const uint64_t *rows);
+static int failure_counts(struct worker *w);

@@ -1,0 +1,193 @@
+/* Asks the properties of all that a stored state stands for, once each process has been followed. */
+
+#ifndef MOST_VIEWS
+#define MOST_VIEWS 16384 /* combinations of which a property is asked about one process and one step */
+#endif
+
+/* Moves of one process, no two of which look the same to a property. Who stays as it is moves from there to there. */
+struct views {
+    struct move *moves;
+    uint32_t count;
+};
+
+static inline int look_alike(const struct ahead *a, uint32_t p, uint32_t one, uint32_t other, const uint64_t *seen)
+{
+    uint64_t different = 0;
+    for (int i = 0; i < WORDS_OF(p); i++)
+        different |= (a->followed.held[one].row[i] ^ a->followed.held[other].row[i]) & seen[i];
+    return different == 0;
+}
+
+static inline void view_add(const struct ahead *a, uint32_t p, struct views *v, struct move m, const uint64_t *seen)
+{
+    for (uint32_t i = 0; i < v->count; i++)
+        if (look_alike(a, p, v->moves[i].to, m.to, seen) && look_alike(a, p, v->moves[i].from, m.from, seen))
+            return;
+    v->moves[v->count++] = m;
+}
+
+static inline struct views views_at_rest(const struct ahead *a, uint32_t p, const uint64_t *seen, struct move *room)
+{
+    struct views v = {room, 0};
+    for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++)
+        if (!a->followed.held[i].is_heard)
+            view_add(a, p, &v, (struct move){(uint16_t)i, (uint16_t)i, (uint16_t)i}, seen);
+    return v;
+}
+
+static inline struct views views_moving(const struct ahead *a, uint32_t p, const uint64_t *seen,
+                                        const uint64_t *judged, struct move *room)
+{
+    struct views v = {room, 0};
+    for (uint32_t i = a->first_move[p]; i < a->first_move[p + 1]; i++)
+        if (!look_alike(a, p, a->followed.moves[i].from, a->followed.moves[i].to, judged))
+            view_add(a, p, &v, a->followed.moves[i], seen);
+    return v;
+}
+
+/* Asks a property of all combinations of the views of some processes; the others are as in `from` and `rows`, which
+ * they are again afterwards. */
+static inline int is_found_in_some(struct ahead *a, uint32_t property, int64_t me, const uint32_t *some,
+                                   const struct views *views, uint32_t count, uint64_t *from, uint64_t *rows)
+{
+    uint32_t at[PROCESSES], changed = count;
+    int found = 0;
+    for (uint32_t k = 0; k < count; k++)
+        at[k] = 0;
+    for (;;) {
+        for (uint32_t k = 0; k < changed; k++) {
+            const struct move m = views[k].moves[at[k]];
+            copy_words(from + ROW_OF(some[k]), a->followed.held[m.from].row, WORDS_OF(some[k]));
+            copy_words(rows + ROW_OF(some[k]), a->followed.held[m.to].row, WORDS_OF(some[k]));
+        }
+        if ((found = is_found(property, from, rows, me))) {
+            for (a->shown_count = 0; a->shown_count < count; a->shown_count++)
+                a->shown[a->shown_count] = views[a->shown_count].moves[at[a->shown_count]].from;
+            break;
+        }
+        for (changed = 0; changed < count && ++at[changed] == views[changed].count; changed++)
+            at[changed] = 0;
+        if (changed++ == count)
+            break;
+    }
+    for (uint32_t k = 0; k < count; k++) {
+        copy_words(from + ROW_OF(some[k]), a->followed.held[a->first_held[some[k]]].row, WORDS_OF(some[k]));
+        copy_words(rows + ROW_OF(some[k]), a->followed.held[a->first_held[some[k]]].row, WORDS_OF(some[k]));
+    }
+    return found;
+}
+
+/* Of a property that sees nothing but the process that it is about: there is nothing to combine. */
+static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, uint64_t *rows)
+{
+    const struct graph *g = &a->followed;
+    const struct sight *s = &sights[property];
+    const struct move *first = NULL, *last = NULL; /* that are judged */
+    for (const struct move *m = g->moves; s->in_step && m < g->moves + g->move_count; m++) {
+        const uint32_t p = g->held[m->from].process;
+        if (look_alike(a, p, m->from, m->to, s->judged[KIND_OF(p)]))
+            continue;
+        first = first ? first : m;
+        last = m;
+        if (p < s->first || p >= s->last)
+            continue;
+        copy_words(from + ROW_OF(p), g->held[m->from].row, WORDS_OF(p));
+        copy_words(rows + ROW_OF(p), g->held[m->to].row, WORDS_OF(p));
+        if (is_found(property, from, rows, p - s->first)) {
+            a->shown[0] = m->from;
+            a->shown_count = 1;
+            return 1;
+        }
+    }
+    for (uint32_t p = s->first; p < s->last; p++) {
+        /* a step is judged for all, also for those who do not take it */
+        const struct move *others = first && g->held[first->from].process == p ? last : first;
+        if (s->in_step && (!others || g->held[others->from].process == p))
+            continue;
+        for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++) {
+            copy_words(rows + ROW_OF(p), g->held[i].row, WORDS_OF(p));
+            if (!g->held[i].is_heard && is_found(property, rows, rows, p - s->first)) {
+                a->shown[0] = (uint16_t)i;
+                a->shown_count = 1;
+                if (others)
+                    a->shown[a->shown_count++] = others->from;
+                return 1;
+            }
+        }
+    }
+    return 0;
+}
+
+/* Looks for a property in all that the stored state stands for. Returns whether that was not too much. */
+static int look_for(struct worker *w, uint32_t property, uint64_t *from, uint64_t *rows)
+{
+    struct ahead *a = &w->ahead;
+    const struct sight *s = &sights[property];
+    struct views resting[2][PROCESSES], moving[2][PROCESSES]; /* as one of the others, and as who it is about */
+    struct move *room = a->views;
+    for (uint32_t p = 0; p < PROCESSES; p++)
+        for (int own = 0; own <= (s->first <= p && p < s->last); own++) {
+            const uint64_t *seen = own ? s->own[KIND_OF(p)] : s->others[KIND_OF(p)];
+            room += (resting[own][p] = views_at_rest(a, p, seen, room)).count;
+            if (s->in_step)
+                room += (moving[own][p] = views_moving(a, p, seen, s->judged[KIND_OF(p)], room)).count;
+        }
+    int is_wanted = !w->decided[property];
+    for (uint32_t me = s->first; me < s->last; me++)
+        for (uint32_t actor = 0; actor < (s->in_step ? PROCESSES : 1); actor++) {
+            if (s->in_step && !moving[actor == me][actor].count)
+                continue;
+            struct views views[PROCESSES];
+            uint32_t some[PROCESSES], count = 0;
+            uint64_t combinations = 1;
+            for (uint32_t p = 0; p < PROCESSES; p++) {
+                const int acts = s->in_step && p == actor;
+                views[count] = acts ? moving[p == me][p] : resting[p == me][p];
+                if ((combinations *= views[count].count) > MOST_VIEWS)
+                    return 0;
+                some[count] = p;
+                count += acts || views[count].count > 1;
+            }
+            if (is_wanted && is_found_in_some(a, property, me - s->first, some, views, count, from, rows)) {
+                found_in_step(w, property);
+                is_wanted = 0;
+            }
+        }
+    return 1;
+}
+
+/* Whether no property can have too many combinations, whatever it sees. */
+static int has_few_views(const struct ahead *a)
+{
+    double at_rest = 1, most = 1;
+    for (uint32_t p = 0; p < PROCESSES; p++) {
+        double silent = 0;
+        for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++)
+            silent += !a->followed.held[i].is_heard;
+        const double moves = (a->first_move[p + 1] - a->first_move[p]) / silent;
+        at_rest *= silent;
+        most = moves > most ? moves : most;
+    }
+    return at_rest * most < MOST_VIEWS;
+}
+
+/* Returns whether it was not too much. That must not hang on what has been found before, which not all searches tell
+ * their threads: they would come to other states. */
+static int look_for_all(struct worker *w, const uint64_t *stored)
+{
+    const int are_few = has_few_views(&w->ahead);
+    for (uint32_t property = 1; property < MODEL_PROPERTIES; property++) {
+        uint64_t from[ROW_WORDS], rows[ROW_WORDS];
+        if (w->decided[property] && (are_few || sights[property].is_alone))
+            continue;
+        memcpy(from, stored, sizeof from);
+        memcpy(rows, stored, sizeof rows);
+        if (sights[property].is_alone) {
+            if (is_found_alone(&w->ahead, property, from, rows))
+                found_in_step(w, property);
+        } else if (!look_for(w, property, from, rows)) {
+            return 0;
+        }
+    }
+    return 1;
+}

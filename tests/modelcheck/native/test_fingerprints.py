@@ -1,0 +1,50 @@
+"""Hash compaction: the same search in less memory, and omissions as often as is said."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.native import fingerprints
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.engine import NativeSearch, explorer
+from oneleader.modelcheck.native.kept import keeping
+from oneleader.modelcheck.search.outcome import Limits, Status, described_chance
+from tests.compiler import needs_compiler
+from tests.modelcheck.native import models
+from tests.modelcheck.native.test_kept import figures, kept, whole
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+MODEL = models.model(models.VOTING, (3,), {"term": 2})
+
+
+def test_it_is_the_same_search_in_less_memory(tmp_path: Path) -> None:
+    native, exact = keeping(emit(MODEL, Reductions(fingerprints=1))), whole(explorer(MODEL, Reductions()))
+    assert native.emitted.layout.words > 1
+    with NativeSearch(native, Limits(threads=2)) as search:
+        outcome = search.run()
+        assert all(search.trace(hit) for hit in outcome.hits)
+    assert figures(outcome) == figures(exact)
+    assert whole(native).bytes < exact.bytes
+    assert kept(native, tmp_path, Limits(max_depth=7)).status is Status.DEPTH
+    assert figures(kept(native, tmp_path, Limits())) == figures(exact)
+
+
+@pytest.mark.slow
+def test_states_are_left_out_about_as_often_as_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With so few bits that it can be seen."""
+    exact = whole(explorer(MODEL, Reductions())).states
+    monkeypatch.setattr(fingerprints, "BITS", 2 * exact.bit_length())
+    searches = [whole(explorer(MODEL, replace(Reductions(), fingerprints=seed))) for seed in range(40)]
+    assert 0 < sum(one.states < exact for one in searches) <= 1.5 * 40 * fingerprints.chance_of_omission(exact)
+
+
+@pytest.mark.parametrize(
+    ("chance", "said"), [(1.0, "1"), (0.3, "3"), (1 / 1299.5, "1,200"), (2.9e-10, "3,400,000,000")]
+)
+def test_a_chance_is_never_said_to_be_less_than_it_is(chance: float, said: str) -> None:
+    assert described_chance(chance) == f"the chance of that is at most 1 in {said}"

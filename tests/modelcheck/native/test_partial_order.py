@@ -1,0 +1,88 @@
+"""Partial order reduction: what only shows where several processes have moved unheard, and what it saves."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
+from oneleader.spec.protocol import Fault, FaultKind
+from tests.compiler import needs_compiler
+from tests.modelcheck.native import models
+from tests.properties.test_engines import everything, explorer
+from tests.properties.test_partial_order import hold_against
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+COUNTING = """
+protocol counting
+
+process node:
+    count: int 0..3 = 0
+    asked: bool = false
+    durable told: bool = false
+
+message ask()
+message answer()
+
+network: loss, duplication, reordering
+faults: restart up to 1
+
+action tick if count < 3:
+    count := count + 1
+
+action begin if count == 1 and not asked:
+    asked := true
+    broadcast ask()
+
+action end if asked:
+    asked := false
+
+action again if count == 3:
+    count := 0
+
+on ask() from other if count == 2:
+    send answer() to other
+
+on answer() from other if count == 2:
+    told := true
+
+action check if told and asked and count == 3:
+    assert false
+
+define is_at(n: int 0..3) at node: count == n
+
+reachable all_differ: exists a, b, c in node: a.count == 1 and b.count == 2 and c.count == 3
+reachable by_a_definition: count == 2 and exists n in node: n != self and n.is_at(3)
+safety alone: not (told and count == 3)
+step of_who_moves: not (told and count == 2 and next(count) == 3)
+step of_who_rests: not (told and count == 1 and next(count) == 1 and next(told))
+step of_both: not (count == 2 and next(count) == 3 and exists n in node: n.count == 1 and n.told)
+step never: next(count) <= count + 1
+"""
+
+LOOKING = """
+reachable unanswered: count == 2 and (exists ask() from a to b: b == self) and forall answer() from a to b: false
+reachable answered: count == 0 and exists answer() from a to b: a == self
+"""
+
+
+@pytest.mark.parametrize(
+    ("more", "cramped"),
+    [("", ""), ("", "#define MOST_HELD 12\n"), ("", "#define MOST_VIEWS 8\n"), (LOOKING, "")],
+    ids=["roomy", "few held", "few views", "looking at messages"],
+)
+def test_it_finds_what_shows_in_no_stored_state(more: str, cramped: str) -> None:
+    model = models.model(COUNTING + more, (3,))
+    full = everything(explorer(model))
+    assert {one.name for one in model.protocol.properties} - {hit.checked.name for hit in full.hits} == {"never"}
+    stored = hold_against(model, full, ALL, cramped)
+    assert stored < full.states / (1 if cramped else 10)
+
+
+def test_it_is_not_for_steps_that_take_others_away() -> None:
+    model = models.model(COUNTING, (3,))
+    assert steps_commute(model)
+    assert not steps_commute(replace(model, faults=(Fault(FaultKind.PARTITION),)))
+    assert not steps_commute(replace(model, network=replace(model.network, duplication=False)))

@@ -1,0 +1,70 @@
+"""When a search turns to partial order reduction, and what is said where something is wrong."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.engines import Choice
+from oneleader.modelcheck.search.outcome import Limits, Status
+from oneleader.modelcheck.search.reducing import ReducingSearch
+from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.traces.trace import is_behaviour
+from tests.compiler import needs_compiler
+from tests.modelcheck.native import models
+from tests.modelcheck.native.test_partial_order import COUNTING
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+WRONG = replace(models.model(COUNTING, (3,)), only=frozenset({"of_both"}))
+RIGHT = replace(
+    models.model(COUNTING.replace("assert false", "pass") + "reachable soon: count == 1\n", (3,)),
+    only=frozenset({"never", "soon", "all_differ"}),
+)
+EARLY = Options(choice=Choice(reduced_after=10))
+
+
+def test_a_large_search_turns_to_it_and_keeps_the_lengths_that_it_knew() -> None:
+    plain, reduced = explore(RIGHT, Options()), explore(RIGHT, EARLY)
+    assert PARTIAL_ORDER in reduced.reductions and PARTIAL_ORDER not in plain.reductions
+    assert reduced.answer is plain.answer is Answer.HOLDS
+    assert reduced.outcome.states < plain.outcome.states / 10
+    witnessed = {one.name: one.length for one in reduced.properties if one.result is Result.WITNESSED}
+    assert witnessed == {"soon": 1, "all_differ": None}
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        replace(EARLY, limits=Limits(max_depth=100)),
+        Options(choice=Choice(reductions=ALL - {SYMMETRY}, reduced_after=10)),
+    ],
+    ids=["depth", "without"],
+)
+def test_who_counts_steps_or_states_gets_them_all(options: Options) -> None:
+    assert explore(RIGHT, options).outcome.reduced_after is None
+
+
+def test_a_counterexample_is_that_of_the_plain_search() -> None:
+    plain, reduced = explore(WRONG, Options()), explore(WRONG, EARLY)
+    assert (reduced.reason, reduced.trace, reduced.properties) == (plain.reason, plain.trace, plain.properties)
+    assert reduced.outcome.levels == plain.outcome.levels
+
+
+@pytest.mark.parametrize("status", [Status.MEMORY, Status.CANCELLED])
+def test_where_that_is_cut_short_the_known_run_is_shown(status: Status, monkeypatch: pytest.MonkeyPatch) -> None:
+    searched, outcomes = ReducingSearch._searched, []
+
+    def the_third_is_cut_short(*arguments):
+        outcomes.append(searched(*arguments))
+        return outcomes[-1] if len(outcomes) < 3 else replace(outcomes[0], status=status)
+
+    monkeypatch.setattr(ReducingSearch, "_searched", the_third_is_cut_short)
+    found = explore(WRONG, EARLY)
+    assert found.answer is Answer.VIOLATED and is_behaviour(found.trace)
+    assert found.reason.endswith(f"violated after {len(found.trace)} steps; a shorter run may exist")
+    assert [one.length for one in found.properties if one.result is Result.VIOLATED] == [None]
+    assert found.is_interrupted == (status is Status.CANCELLED)

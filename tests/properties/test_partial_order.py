@@ -1,0 +1,198 @@
+"""Partial order reduction against the full search and the reference semantics, on protocols drawn by chance.
+
+A protocol's own properties are few, and mostly false at once. So each is given many more, which name what some
+processes hold at one time, before and after a step: some of that comes about late, and some never."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from random import Random
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from oneleader.modelcheck.analysis.dead_messages import looks_at_network
+from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, reductions_of, steps_commute
+from oneleader.modelcheck.native import build
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.engine import Explorer, NativeSearch, compiled, explorer
+from oneleader.modelcheck.native.partial_order.unfolded import as_asked, unfolded
+from oneleader.modelcheck.parts.search import Spread
+from oneleader.modelcheck.parts.team import Here
+from oneleader.modelcheck.search.checks import Options, explore, models_of
+from oneleader.modelcheck.search.engines import Choice
+from oneleader.modelcheck.search.outcome import Limits
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import found_in_state
+from oneleader.modelcheck.traces.shortened import shows
+from oneleader.modelcheck.traces.trace import is_behaviour
+from oneleader.spec.overrides import check_from
+from oneleader.spec.protocol import ProcessKind, Protocol
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+from oneleader.spec.types import BoolType, EnumType, IntType, NatType, OptionType, SetType
+from tests.compiler import needs_compiler
+from tests.paths import ROOT
+from tests.properties.protocols import Explored, bounded, choosing, founding, in_full, texts
+from tests.properties.test_engines import drawn, everything, referred
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+FAULTS = ("none", "restart", "restart", "restart up to 1", "crash", "crash up to 1", "disk loss", "disk loss up to 1")
+CRAMPED = ("", "", "#define MOST_HELD 6\n", "#define MOST_VIEWS 2\n")
+"""With these, some states stand for too much."""
+
+
+def _facts(text: str, kind: ProcessKind, who: str, after: str = "{}") -> Iterator[str]:
+    """What may be said of a process, `n.` or self; with `next({})`, of what it is after a step."""
+    for variable in (one for one in kind.variables if re.search(rf"\b{one.name}:", text)):  # no part of a pair
+        held = after.format(f"{who}{variable.name}")
+        match variable.type:
+            case BoolType():
+                yield from (held, f"not {held}")
+            case EnumType(values):
+                yield from (f"{held} == {value}" for value in values)
+            case IntType(low, high):
+                yield from (f"{held} == {value}" for value in range(low, high + 1))
+            case NatType():
+                yield from (f"{held} == {value}" for value in range(3))
+            case SetType():
+                yield from (f"size({held}) == {value}" for value in range(3))
+            case OptionType():
+                yield from (f"{held} == none", f"{held} != none")
+            case _:
+                pass
+    flags = [f"up({who.rstrip('.') or 'self'})", *(f"{who}armed({timer.name})" for timer in kind.timers)]
+    yield from (f"{negated}{after.format(flag)}" for flag in flags for negated in ("", "not "))
+
+
+def _claim(protocol: Protocol, number: int, chance: Random) -> str:
+    word = chance.choice(["reachable", "safety", "step", "step"])
+
+    def said(kind: ProcessKind, who: str) -> str:
+        times = ["{}", "next({})"] if word == "step" else ["{}", "{}"]
+        return " and ".join(chance.choice(list(_facts(protocol.source.text, kind, who, time))) for time in times)
+
+    own = chance.choice(protocol.kinds) if chance.random() < 0.7 else None
+    body, names = said(own, "") if own else "true", {own.name: ["self"]} if own else {}
+    quantifiers = ""
+    for other in range(chance.randint(0, 1) if own else 2):
+        kind, name = chance.choice(protocol.kinds), f"other{other}"
+        apart = "".join(f"{name} != {before} and " for before in names.get(kind.name, ()))
+        names.setdefault(kind.name, []).append(name)
+        quantifiers += f"exists {name} in {kind.name}: "
+        body += f" and {apart}{said(kind, f'{name}.')}"
+    at = f" at {own.name}" if own and len(protocol.kinds) > 1 else ""
+    return f"{word} aimed{number}{at}: {'' if word == 'reachable' else 'not '}({quantifiers}{body})\n"
+
+
+def commuting(text: str, chance: Random) -> str | None:
+    """The protocol on a network that forgets nothing, with more properties; None where a bound is missing."""
+    faults = chance.choice(FAULTS)
+    text = chance.choice([str, str, choosing, str if "disk" in faults else founding])(text)
+    text = re.sub(r"^faults: .*\n", "", text, flags=re.MULTILINE)
+    world = f"network: loss, duplication, reordering\nfaults: {faults}"
+    text = re.sub(r"^network: .*", world, text, flags=re.MULTILINE)
+    if (model := bounded(text)) is None:
+        return None
+    return text + "".join(_claim(model.protocol, number, chance) for number in range(16))
+
+
+def commuting_models(limit: int = 1500) -> st.SearchStrategy[Explored]:
+    changed = st.builds(commuting, texts(), st.integers(0, 2**32).map(Random))
+    found = changed.map(lambda text: text and in_full(text, limit))
+    return found.filter(lambda found: bool(found) and len(found.graph.successors) > 20)
+
+
+def reduced_explorer(model: Model, wanted: frozenset[str] = ALL, cramped: str = "") -> Explorer:
+    assert steps_commute(model)
+    emitted = emit(model, replace(reductions_of(model, wanted), partial_order=True))
+    return compiled(replace(emitted, text=cramped + emitted.text))
+
+
+def hold_against(model: Model, expected, wanted: frozenset[str], cramped: str) -> int:
+    """It finds what a full search finds, and has a run to each of the last. Says how many states it has stored."""
+    native = reduced_explorer(model, wanted, cramped)
+    outcome = everything(native)
+    assert {hit.checked.name for hit in outcome.hits} == {hit.checked.name for hit in expected.hits}
+    assert outcome.covered == expected.covered
+    assert outcome.reached == expected.reached
+    assert replace(everything(native, threads=2), seconds=0, bytes=0) == replace(outcome, seconds=0, bytes=0)
+    with NativeSearch(native, Limits(stop_at_violation=False)) as search:
+        search.run()
+        for hit in sorted(outcome.hits, key=lambda hit: -hit.length)[:12]:
+            trace, item = unfolded(native, search.trace(hit), hit), as_asked(native, hit).checked
+            assert is_behaviour(trace)
+            if trace.steps:
+                assert shows(model, item, trace.states[len(trace) - 1], trace.steps[-1])
+            else:
+                assert found_in_state(model, item, trace.start)
+    return outcome.states
+
+
+@settings(drawn, max_examples=4)
+@given(commuting_models(400))
+def test_it_finds_what_the_reference_finds(found: Explored) -> None:
+    assert hold_against(found.model, referred(found), ALL, "") <= len(found.graph.successors)
+
+
+@pytest.mark.slow
+@settings(drawn, max_examples=60)
+@given(commuting_models(), st.sampled_from([ALL, ALL - {SYMMETRY}, frozenset()]), st.sampled_from(CRAMPED))
+def test_also_with_fewer_reductions_and_less_room(found: Explored, wanted: frozenset[str], cramped: str) -> None:
+    hold_against(found.model, referred(found), wanted, cramped)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "row", "faults", "cramped"),
+    [
+        ("raft", "3 nodes, term <= 3", "restart", ""),
+        ("raft", "4 nodes, term <= 2", "crash", "#define MOST_VIEWS 4\n"),
+        ("raft", "3 nodes, term <= 2", "disk loss up to 1, restart up to 1", "#define MOST_HELD 14\n"),
+        ("prevote", "3 nodes, term <= 2", "restart", ""),
+        ("production", "3 nodes, term <= 2", "restart", ""),
+        ("production", "3 nodes, term <= 1", "disk loss", "#define MOST_HELD 24\n"),
+        ("paxos", "3 nodes, promised.round <= 2", "restart", ""),
+        ("viewstamped", "3 replicas, round <= 0", "restart", ""),
+        ("zookeeper_election", "2 servers, round <= 2, accepted_epoch <= 2", "restart", ""),
+        ("raft_log", "2 nodes, term <= 2", "crash", ""),
+        ("production_members", "2 nodes, term <= 2, version <= 1", "restart", ""),
+    ],
+)
+def test_shipped_elections_with_properties_by_chance(name, row, faults, cramped, monkeypatch) -> None:
+    """They go deeper than what is drawn, and have circles."""
+    monkeypatch.setattr(build, "FLAGS", (*build.FLAGS, "-O1"))
+    path, chance = ROOT / "spec" / "protocols" / f"{name}.elect", Random(row + faults)
+    text = re.sub(r"^faults: .*", f"faults: {faults}", path.read_text(encoding="utf-8"), flags=re.MULTILINE)
+    protocol, _ = check(Source(str(path), text))
+    protocol, _ = check(Source(str(path), text + "".join(_claim(protocol, number, chance) for number in range(60))))
+    model = models_of(protocol, check_from(row, protocol, "row"), Options())[0]
+    unseeing = tuple(one for one in model.protocol.properties if not looks_at_network((one,)))
+    model = replace(model, protocol=replace(model.protocol, properties=unseeing))
+    full = everything(explorer(model))
+    assert len(full.hits) < len(unseeing)
+    assert hold_against(model, full, ALL, cramped) < full.states or cramped
+
+
+@pytest.mark.slow
+@settings(drawn, max_examples=10)
+@given(commuting_models(), st.integers(1, 3))
+def test_the_verdict_and_its_run_are_the_same_wherever_it_ran(found: Explored, workers: int) -> None:
+    """All that is violated is left out, and then all but one."""
+    wrong = [hit.checked.name for hit in sorted(everything(explorer(found.model)).violations, key=lambda h: -h.length)]
+    names = {claim.name for claim in found.model.protocol.properties if claim.name.startswith("aimed")}
+    for only in (names - set(wrong), names - set(wrong[1:])):
+        model = replace(found.model, only=frozenset(only))
+        plain = explore(model, Options(choice=Choice(reduced_after=None)))
+        early = Options(choice=Choice(reduced_after=1))
+        reduced = explore(model, early)
+        with Here(1, workers) as team:
+            parted = explore(model, replace(early, limits=Limits(memory_bytes=1), spread=Spread(team)))
+        for other in (reduced, parted):
+            assert (other.answer, other.reason, other.trace) == (plain.answer, plain.reason, plain.trace)
+            assert [one.result for one in other.properties] == [one.result for one in plain.properties]
+        assert replace(parted.outcome, seconds=0, bytes=0) == replace(reduced.outcome, seconds=0, bytes=0)
