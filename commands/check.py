@@ -14,9 +14,9 @@ from click.exceptions import Exit
 
 from oneleader.commands.console import fail, printing, problems_told, read, remarks, save_trace, show_trace
 from oneleader.commands.formats import CHART
-from oneleader.commands.kept_searches import done_with, opened
 from oneleader.commands.options.checking import CheckOptions, MutateOptions
 from oneleader.commands.progress import progress_line
+from oneleader.commands.resuming import resumed
 from oneleader.commands.spreading import spread_of
 from oneleader.modelcheck.analysis.reductions import (
     ALL,
@@ -26,8 +26,9 @@ from oneleader.modelcheck.analysis.reductions import (
     PARTIAL_ORDER,
     SYMMETRY,
 )
+from oneleader.modelcheck.resuming.checks import kept_check
 from oneleader.modelcheck.search.blocked import with_what_stops_it
-from oneleader.modelcheck.search.checks import Options, Remarked, Watch, described_sizes, run_check
+from oneleader.modelcheck.search.checks import Options, Remarked, Watch, described_sizes
 from oneleader.modelcheck.search.engines import REDUCED_AFTER, Choice, NoEngine, Wanted
 from oneleader.modelcheck.search.outcome import Limits, Progress, Status
 from oneleader.modelcheck.search.raising import Raised, raised, raised_lines
@@ -72,10 +73,13 @@ def run(request: CheckOptions) -> None:
     if _seconds(request.beyond) and request.sample:
         fail("--for goes on where all holds, which --sample cannot say: leave one of them out")
     remarked = remarks()
-    with spread_of(request, options.limits.threads, remarked) as spread:
-        kept = None if request.resume is None else opened(request.resume, protocol)
-        status = _checked(protocol, checks, replace(options, kept=kept, spread=spread), request, remarked)
-    raise Exit(status)
+    with (
+        resumed(request.resume, "check", protocol.source.sha256) as kept,
+        spread_of(request, options.limits.threads, remarked) as spread,
+    ):
+        status = _checked(protocol, checks, replace(options, kept=request.resume, spread=spread), request, remarked)
+        kept.has_more_to_do = request.beyond is not None and status == EXIT_STATUS[Answer.HOLDS]
+        raise Exit(status)
 
 
 def _checked(
@@ -87,7 +91,7 @@ def _checked(
     for one in checks:
         try:
             with problems_told(), progress_line(request.progress) as told:
-                verdict = run_check(protocol, one, options, _watching(told), remarked=remarked)
+                verdict = kept_check(protocol, one, options, _watching(told), remarked=remarked)
                 if not _interrupted(verdict):
                     verdict = with_what_stops_it(protocol, one, verdict, replace(once, spread=None))
         except NoEngine as problem:
@@ -104,7 +108,7 @@ def _checked(
             break
     further = None
     if beyond and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
-        further = _raised(protocol, checks[-1], verdicts[-1], once, beyond, request)
+        further = _raised(protocol, checks[-1], verdicts[-1], options, beyond, request)
     if request.as_json:
         *before, last = verdicts
         shown = [*map(verdict_to_json, before), verdict_to_json(last, further)]
@@ -115,8 +119,6 @@ def _checked(
     for trace in map(_trace, verdicts):
         if trace is not None and request.trace is not None:
             save_trace(trace, request.trace, request.spec)
-    if request.resume is not None and not any(verdict.answer is Answer.UNKNOWN for verdict in verdicts):
-        done_with(request.resume)
     return max((verdict.exit_status for verdict in verdicts), key=_gravity)
 
 

@@ -10,15 +10,9 @@ from oneleader import __version__
 from oneleader.commands.console import fail
 from oneleader.commands.whole_file import write_whole
 from oneleader.modelcheck.native.kept import SUFFIX
-from oneleader.spec.protocol import Protocol
 
 ABOUT = "about.json"
 FORMAT = {"format": "oneleader-searches", "version": 1}
-
-
-def opened(folder: Path, protocol: Protocol) -> Path:
-    """The folder of a check."""
-    return opened_for(folder, "check", (protocol.source.sha256,))
 
 
 def opened_for(folder: Path, command: str, specs: tuple[str, ...]) -> Path:

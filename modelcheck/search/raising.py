@@ -6,8 +6,9 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
+from oneleader.modelcheck.resuming.checks import kept_check
 from oneleader.modelcheck.search.alarm import interrupted_after
-from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, Watch, run_check
+from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, Watch
 from oneleader.modelcheck.search.engines import NoEngine
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
@@ -98,7 +99,7 @@ def raised(
         began = time.monotonic()
         with interrupted_after(left) as alarm:
             try:
-                verdict = run_check(now, Check(bound, (row,)), asked, watch)
+                verdict = kept_check(now, Check(bound, (row,)), asked, watch)
             except KeyboardInterrupt:
                 return found(interrupted=not alarm.has_rung)
             except (NoEngine, SpecError) as problem:

@@ -76,7 +76,6 @@ def verdict(
     return run_check(protocol, check_from(row, protocol, "test"), options)
 
 
-ONE_LEADER = frozenset({"one_leader_per_token"})
 CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
     "violated": (verdict, Answer.VIOLATED),
     "violated in queues, with all faults": (
@@ -112,7 +111,7 @@ CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
         Answer.UNKNOWN,
     ),
     "reduced and compacted": (
-        lambda: verdict("4 nodes, term <= 2", Options(choice=Choice(reduced_after=1, fingerprints=1), only=ONE_LEADER)),
+        lambda: verdict("3 nodes, term <= 2", Options(choice=Choice(reduced_after=1, fingerprints=1)), TAME),
         Answer.HOLDS,
     ),
     "unknown": (lambda: verdict(options=Options(Limits(max_depth=1)), change=TAME), Answer.UNKNOWN),

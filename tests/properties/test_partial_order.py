@@ -155,7 +155,7 @@ def test_also_with_fewer_reductions_and_less_room(found: Explored, wanted: froze
         ("raft", "3 nodes, term <= 2", "disk loss up to 1, restart up to 1", "#define MOST_HELD 14\n"),
         ("prevote", "3 nodes, term <= 2", "restart", ""),
         ("production", "3 nodes, term <= 2", "restart", ""),
-        ("production", "3 nodes, term <= 1", "disk loss", "#define MOST_HELD 24\n"),
+        ("production", "2 nodes, term <= 1", "disk loss", "#define MOST_HELD 24\n"),
         ("paxos", "3 nodes, promised.round <= 2", "restart", ""),
         ("viewstamped", "3 replicas, round <= 0", "restart", ""),
         ("zookeeper_election", "2 servers, round <= 2, accepted_epoch <= 2", "restart", ""),

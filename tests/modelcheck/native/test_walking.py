@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.native.behaviour import without_loops
 from oneleader.modelcheck.native.engine import NativeSearch
-from oneleader.modelcheck.native.walking import Found, _without_loops, walk, walker
+from oneleader.modelcheck.native.walking import Found, walk, walker
 from oneleader.modelcheck.search.outcome import Limits, Status
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
@@ -51,4 +52,4 @@ def test_walks_find_what_needs_one_longest_delay_after_another(seed: int) -> Non
 
 def test_a_way_has_no_loops() -> None:
     a, b, c, d = ((number,) for number in range(4))
-    assert _without_loops([a, b, b, c, b, d]) == (a, b, d)
+    assert without_loops([a, b, b, c, b, d]) == (a, b, d)
