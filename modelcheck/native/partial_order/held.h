@@ -60,6 +60,7 @@ struct ahead {
     enum { STEPPING, FOLLOWING, CIRCLING } doing;
     uint32_t first_held[PROCESSES + 1], first_move[PROCESSES + 1];
     uint64_t kept[ROW_WORDS];  /* all bits but those of dead messages */
+    uint64_t varies[ROW_WORDS]; /* the bits that silent steps change */
     uint16_t shown[PROCESSES]; /* what those processes hold that had to move for something to be found */
     uint32_t shown_count;
     struct graph followed, circled;

@@ -28,8 +28,13 @@ static inline void view_add(const struct ahead *a, uint32_t p, struct views *v, 
 
 static inline struct views views_at_rest(const struct ahead *a, uint32_t p, const uint64_t *seen, struct move *room)
 {
-    struct views v = {room, 0};
-    for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++)
+    const uint16_t first = (uint16_t)a->first_held[p];
+    struct views v = {room, 1};
+    uint64_t varies = 0;
+    room[0] = (struct move){first, first, first};
+    for (int i = 0; i < WORDS_OF(p); i++)
+        varies |= a->varies[ROW_OF(p) + i] & seen[i];
+    for (uint32_t i = first + 1u; varies && i < a->first_held[p + 1]; i++)
         if (!a->followed.held[i].is_heard)
             view_add(a, p, &v, (struct move){(uint16_t)i, (uint16_t)i, (uint16_t)i}, seen);
     return v;
@@ -156,29 +161,32 @@ static int look_for(struct worker *w, uint32_t property, uint64_t *from, uint64_
     return 1;
 }
 
-/* Whether no property can have too many combinations, whatever it sees. */
-static int has_few_views(const struct ahead *a)
+/* Notes what varies. Returns how many states the stored one stands for. */
+static double states_at_rest(struct ahead *a)
 {
-    double at_rest = 1, most = 1;
+    double states = 1;
+    memset(a->varies, 0, sizeof a->varies);
     for (uint32_t p = 0; p < PROCESSES; p++) {
-        double silent = 0;
-        for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++)
-            silent += !a->followed.held[i].is_heard;
-        const double moves = (a->first_move[p + 1] - a->first_move[p]) / silent;
-        at_rest *= silent;
-        most = moves > most ? moves : most;
+        const struct held *first = &a->followed.held[a->first_held[p]];
+        uint32_t silent = 0;
+        for (const struct held *h = first; h < a->followed.held + a->first_held[p + 1]; h++) {
+            silent += !h->is_heard;
+            for (int i = 0; i < WORDS_OF(p); i++)
+                a->varies[ROW_OF(p) + i] |= h->is_heard ? 0 : h->row[i] ^ first->row[i];
+        }
+        states *= silent;
     }
-    return at_rest * most < MOST_VIEWS;
+    return states;
 }
 
 /* Returns whether it was not too much. That must not hang on what has been found before, which not all searches tell
  * their threads: they would come to other states. */
 static int look_for_all(struct worker *w, const uint64_t *stored)
 {
-    const int are_few = has_few_views(&w->ahead);
+    const int are_few = states_at_rest(&w->ahead) <= MOST_VIEWS;
     for (uint32_t property = 1; property < MODEL_PROPERTIES; property++) {
         uint64_t from[ROW_WORDS], rows[ROW_WORDS];
-        if (w->decided[property] && (are_few || sights[property].is_alone))
+        if (w->decided[property] && (sights[property].is_alone || (are_few && !sights[property].in_step)))
             continue;
         memcpy(from, stored, sizeof from);
         memcpy(rows, stored, sizeof rows);
