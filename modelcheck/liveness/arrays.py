@@ -12,6 +12,9 @@ from oneleader.modelcheck.liveness.packed_graph import Graph
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.native.labels import SHIFT_BITS, SORT_BITS
 
+STEP_BYTES, STATE_BYTES = 100, 40
+"""About what the arrays take for each, with all that is computed from them at once."""
+
 
 def flags_of(of: Graph) -> NDArray[np.uint8]:
     """Of each state what `recover` has found out: bit 0, a goal can be reached; bit 1, a way on passes a bound."""
@@ -41,12 +44,14 @@ def seeds_of(of: Graph, others: Graph, mask: int, phase: Phase) -> NDArray[np.ui
 
 
 def edges_of(of: Graph) -> Edges:
-    """The steps that `explore` has kept; a copy."""
+    """The steps that `explore` has kept; a copy. Raises MemoryError where the limit leaves no room to work on it."""
     origin, target, label = POINTER(c_uint32)(), POINTER(c_uint32)(), POINTER(c_uint32)()
     count = int(of.of.core.graph_edges(of.handle, byref(origin), byref(target), byref(label)))
     if not count:
         none = np.zeros(0, np.uint32)
         return Edges(len(of), none, none, none, none)
+    if not of.of.core.graph_affords(of.handle, count * STEP_BYTES + len(of) * STATE_BYTES):
+        raise MemoryError
     origins, targets, labels = (np.ctypeslib.as_array(pointer, (count,)).copy() for pointer in (origin, target, label))
     actions = labels & np.uint32((1 << SORT_BITS) - 1)
     waits = targets == WAITS

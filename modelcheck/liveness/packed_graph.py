@@ -96,6 +96,7 @@ def compiled(model: Model, goals: Goals, reductions: Reductions) -> Compiled:
     library.graph_flags.argtypes, library.graph_flags.restype = [c_void_p], POINTER(c_uint8)
     library.graph_state.argtypes, library.graph_state.restype = [c_void_p, c_uint32, words], None
     library.graph_find.argtypes, library.graph_find.restype = [c_void_p, words], c_uint32
+    library.graph_affords.argtypes = [c_void_p, c_uint64]
     library.graph_reach.argtypes = [c_void_p]
     library.graph_seed.argtypes = [c_void_p, c_void_p, words, c_uint32, ctypes.c_int]
     library.graph_add.argtypes = [c_void_p, words]

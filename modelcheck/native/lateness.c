@@ -148,6 +148,8 @@ struct visit {
 static int late_count(struct late *l)
 {
     struct graph *g = l->graph;
+    if (!graph_affords(g, g->count * (5 * sizeof(uint32_t) + sizeof(struct visit))))
+        return graph_stop(g, NO_MEMORY);
     uint32_t *order = calloc(ARRAY(g->count), sizeof *order), *least = malloc(ARRAY(g->count) * sizeof *least);
     uint32_t *open = malloc(ARRAY(g->count) * sizeof *open);
     struct visit *visits = malloc(ARRAY(g->count) * sizeof *visits);

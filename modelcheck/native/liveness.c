@@ -67,6 +67,13 @@ static int graph_stop(struct graph *g, int status)
     return 0;
 }
 
+static _Atomic uint64_t held_by_all; /* the graphs of one question share its limit */
+
+API int graph_affords(const struct graph *g, uint64_t bytes)
+{
+    return !g->options.memory_bytes || held_by_all + bytes <= g->options.memory_bytes;
+}
+
 /* Makes room for so many elements, or stops the graph. */
 static int reserve(struct graph *g, void *pointer, uint64_t *room, uint64_t wanted, size_t element)
 {
@@ -76,7 +83,7 @@ static int reserve(struct graph *g, void *pointer, uint64_t *room, uint64_t want
     if (more < wanted)
         more = wanted;
     const uint64_t added = (more - *room) * element;
-    if (g->options.memory_bytes && g->held_bytes + added > g->options.memory_bytes)
+    if (!graph_affords(g, added))
         return graph_stop(g, NO_MEMORY);
     void *moved = realloc(*(void **)pointer, more * element);
     if (!moved)
@@ -84,6 +91,7 @@ static int reserve(struct graph *g, void *pointer, uint64_t *room, uint64_t want
     *(void **)pointer = moved;
     *room = more;
     g->held_bytes += added;
+    held_by_all += added;
     return 1;
 }
 
@@ -117,7 +125,7 @@ static int slots_grow(struct graph *g)
 {
     const uint64_t size = g->size ? 2 * g->size : 4096;
     const uint64_t bytes = size * sizeof *g->slots;
-    if (g->options.memory_bytes && g->held_bytes + bytes > g->options.memory_bytes)
+    if (!graph_affords(g, bytes))
         return graph_stop(g, NO_MEMORY);
     uint32_t *slots = calloc(size, sizeof *slots);
     if (!slots)
@@ -130,6 +138,7 @@ static int slots_grow(struct graph *g)
     }
     free(g->slots);
     g->held_bytes += bytes - g->size * sizeof *g->slots;
+    held_by_all += bytes - g->size * sizeof *g->slots;
     g->slots = slots;
     g->size = size;
     return 1;
@@ -262,6 +271,7 @@ API void graph_free(struct graph *g)
     free(g->edges.from);
     free(g->edges.to);
     free(g->edges.label);
+    held_by_all -= g->held_bytes;
     free(g);
 }
 
@@ -474,6 +484,8 @@ static int edge_add(struct graph *g, uint32_t from, uint32_t to, uint32_t label,
 static int flag_backwards(struct graph *g, uint8_t flag)
 {
     const struct edges *e = &g->edges;
+    if (!graph_affords(g, g->count * (sizeof(uint64_t) + sizeof(uint32_t)) + e->count * sizeof(uint32_t)))
+        return graph_stop(g, NO_MEMORY);
     uint64_t *first = calloc(g->count + 2, sizeof *first);
     uint32_t *sources = malloc(ARRAY(e->count) * sizeof *sources), *waiting = malloc(ARRAY(g->count) * sizeof *waiting);
     if (!first || !sources || !waiting) {

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.liveness.futures import led
 from oneleader.modelcheck.liveness.leads_to_outcome import EVERY, SOME, STOPS_SHORT, UNFAIR, VACUOUS
 from oneleader.modelcheck.liveness.replay import shown
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, Wanted
+from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
@@ -419,3 +421,13 @@ def test_terms_that_rise_above_that_of_who_stays_down_are_no_bound() -> None:
     # Who is down may have the number that is asked about, and who comes up again votes.
     assert reason(VOTES, row, "terms_rise", fairness, True, faults="crash up to 1") != SOME
     assert reason(VOTES, row, "one_will_lead", f"{fairness}, weak recovery", True, faults="crash up to 1") != SOME
+
+
+@needs_compiler
+@pytest.mark.slow
+def test_what_is_computed_from_the_steps_counts_against_the_limit_of_memory() -> None:
+    """The graphs alone fit the lesser limit."""
+    of = model(RAFT, "3 nodes, term <= 4")
+    for megabytes, stopped in ((5, Status.MEMORY), (12, None), (12, None)):
+        limits = Limits(memory_bytes=megabytes << 20)
+        assert led(of, claim_of(of, "there_is_a_leader"), limits, native=True).stopped is stopped
