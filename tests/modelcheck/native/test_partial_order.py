@@ -81,6 +81,53 @@ def test_it_finds_what_shows_in_no_stored_state(more: str, cramped: str) -> None
     assert stored < full.states / (1 if cramped else 10)
 
 
+PARTING = """
+protocol parting
+
+process node:
+    way: nowhere | left | right = nowhere
+    durable has_begun: bool = false
+
+process watcher:
+    saw: int 0..3 = 0
+
+message went(is_left: bool) from node to watcher
+
+network: loss, duplication, reordering
+faults: none
+
+action begin at node if not has_begun:
+    has_begun := true
+
+action go_left at node if has_begun and way == nowhere:
+    way := left
+    broadcast went(true)
+
+action go_right at node if has_begun and way == nowhere:
+    way := right
+    broadcast went(false)
+
+on went(is_left) from somebody if saw == 0 or (saw == 1 and not is_left):
+    saw := saw + (if is_left then 1 else 2)
+
+action stumble at watcher if saw == 2:
+    assert false
+
+leader at node if way == left with token 0
+
+safety one_way at watcher: saw != 3
+step who_is_alone_moves at watcher: next(saw) != saw
+"""
+
+
+def test_ways_that_part_are_no_circle() -> None:
+    """And a failure that is met on a circle is found where it is; nobody else's step is judged where there is none."""
+    model = models.model(PARTING, (1, 1))
+    full = everything(explorer(model))
+    assert [hit.checked.name for hit in full.hits] == ["failure"]
+    hold_against(model, full, ALL, "")
+
+
 def test_it_is_not_for_steps_that_take_others_away() -> None:
     model = models.model(COUNTING, (3,))
     assert steps_commute(model)
