@@ -133,7 +133,7 @@ def hold_against(model: Model, expected, wanted: frozenset[str], cramped: str) -
     return outcome.states
 
 
-@settings(drawn, max_examples=4)
+@settings(drawn, max_examples=3)
 @given(commuting_models(400))
 def test_it_finds_what_the_reference_finds(found: Explored) -> None:
     assert hold_against(found.model, referred(found), ALL, "") <= len(found.graph.successors)

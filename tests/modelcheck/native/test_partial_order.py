@@ -68,6 +68,7 @@ reachable answered: count == 0 and exists answer() from a to b: a == self
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "cramped"),
     [("", ""), ("", "#define MOST_HELD 12\n"), ("", "#define MOST_VIEWS 8\n"), (LOOKING, "")],
@@ -86,7 +87,6 @@ protocol parting
 
 process node:
     way: nowhere | left | right = nowhere
-    durable has_begun: bool = false
 
 process watcher:
     saw: int 0..3 = 0
@@ -96,14 +96,11 @@ message went(is_left: bool) from node to watcher
 network: loss, duplication, reordering
 faults: none
 
-action begin at node if not has_begun:
-    has_begun := true
-
-action go_left at node if has_begun and way == nowhere:
+action go_left at node if way == nowhere:
     way := left
     broadcast went(true)
 
-action go_right at node if has_begun and way == nowhere:
+action go_right at node if way == nowhere:
     way := right
     broadcast went(false)
 

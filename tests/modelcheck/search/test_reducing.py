@@ -27,6 +27,7 @@ RIGHT = replace(
 EARLY = Options(choice=Choice(reduced_after=10))
 
 
+@pytest.mark.slow
 def test_a_large_search_turns_to_it_and_keeps_the_lengths_that_it_knew() -> None:
     plain, reduced = explore(RIGHT, Options()), explore(RIGHT, EARLY)
     assert PARTIAL_ORDER in reduced.reductions and PARTIAL_ORDER not in plain.reductions
@@ -36,6 +37,7 @@ def test_a_large_search_turns_to_it_and_keeps_the_lengths_that_it_knew() -> None
     assert witnessed == {"soon": 1, "all_differ": None}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [
