@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from functools import partial
+from pathlib import Path
 
 from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, FoundLed
@@ -12,9 +13,12 @@ from oneleader.modelcheck.liveness.packed_graph import Stopped
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.recovers import Found, recovers, watch_of
 from oneleader.modelcheck.liveness.stays_outcome import Stayed
+from oneleader.modelcheck.liveness.tape import taped
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
+from oneleader.modelcheck.native.kept import SUFFIX
 from oneleader.modelcheck.native.state_layout import Unsupported
 from oneleader.modelcheck.resuming.pieces import kept
+from oneleader.modelcheck.resuming.values import digest
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
@@ -22,15 +26,21 @@ from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKi
 Future = Found | FoundLed | Late | Stayed
 
 
-def futures(model: Model, limits: Limits, reductions: frozenset[str], *, native: bool) -> Iterator[Future]:
+def futures(
+    model: Model, limits: Limits, reductions: frozenset[str], *, native: bool, folder: Path | None = None
+) -> Iterator[Future]:
     """Each property about the future that is looked for, in the order of the spec; none after one that is violated, or
-    after an interruption."""
+    after an interruption. One that is not decided goes on from its file in the folder, if there is one."""
     for claim in model.protocol.properties:
         if claim.kind in CHECKED_BY_EXPLORATION or (model.only is not None and claim.name not in model.only):
             continue
         try:
             about = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
-            found = kept(about, partial(_found, model, claim, limits, reductions, native=native), _is_decided)
+            tape = None if folder is None else folder / (digest(about)[:32] + SUFFIX)
+            with taped(tape, limits.seconds):
+                found = kept(about, partial(_found, model, claim, limits, reductions, native=native), _is_decided)
+            if tape is not None and found.stopped is None:
+                tape.unlink(missing_ok=True)
         except KeyboardInterrupt:  # wherever it was: what was explored before is still told
             found = _interrupted(claim)
         yield found

@@ -57,6 +57,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.recovers import renamed
 from oneleader.modelcheck.liveness.reference_recovers import while_faulty
+from oneleader.modelcheck.liveness.tape import seconds_left
 from oneleader.modelcheck.native.behaviour import followed
 from oneleader.modelcheck.native.handlers import named_bounds
 from oneleader.modelcheck.native.labels import (
@@ -224,7 +225,7 @@ def leads_to(model: Model, claim: Property, limits: Limits, more: int = 1, kept:
         return found
     # The calm may as well begin when the last has come back that ever does. Then who is down stays down, and what is
     # sent to it fills no link.
-    left = replace(limits, seconds=max(limits.seconds - found.seconds, 0.01) if limits.seconds else 0.0)
+    left = replace(limits, seconds=seconds_left(limits.seconds, found.seconds))
     again = _looked_at(model, claim, left, more, kept, leaving=True)
     return replace(again if again.holds is not None else found, seconds=found.seconds + again.seconds)
 

@@ -12,6 +12,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import expressions_of
 from oneleader.modelcheck.liveness.reference_late import is_of_a_link
+from oneleader.modelcheck.liveness.tape import attach
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, build
 from oneleader.modelcheck.native.emission import Goals
 from oneleader.modelcheck.native.emit import emit
@@ -238,6 +239,7 @@ def graph(
     if handle.value is None:
         raise MemoryError("there is no memory for the search")
     try:
+        attach(of.explorer, handle)
         if leaving:
             of.core.graph_leave(handle, int(levelling))
         yield Graph(of, handle)

@@ -24,6 +24,7 @@ from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped,
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.staying import who_may_be_gone
+from oneleader.modelcheck.liveness.tape import seconds_left
 from oneleader.modelcheck.native.behaviour import followed
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.state_layout import Unsupported
@@ -97,9 +98,7 @@ def recovers(
     found = None
     for raised in more_of(model):
         whole = prepared(model, claim, raised, may_be_down=claim.quorum_of is not None)
-        left = replace(
-            limits, seconds=max(limits.seconds - (time.monotonic() - began), 0.01) if limits.seconds else 0.0
-        )
+        left = replace(limits, seconds=seconds_left(limits.seconds, time.monotonic() - began))
         found = _native(model, whole, raised, phase, groups, left, wanted) if native else None
         found = found or _plain(model, whole, raised, phase, groups, watch_of(left))
         found = replace(found, seconds=time.monotonic() - began, gone=max(map(len, groups), default=0))

@@ -98,6 +98,7 @@ def whole(
             goals_and_silence(emission, goals) if goals is not None else "",
             source("search.c"),
             source("partial_order/unfold.c") if reduced.partial_order else "",
+            source("tape.c") if goals is not None else "",
             source("liveness.c") if goals is not None else "",
             source("lateness.c") if goals is not None and emission.model.protocol.clocks is not None else "",
         ]

@@ -42,6 +42,8 @@ struct graph {
     uint64_t bounds; /* that stopped steps */
     uint64_t harmless; /* those that do not matter */
     struct edges edges;
+    struct tape *tape; /* may be null */
+    uint64_t model;    /* tells it from others on the tape */
     /* of the state expanded last */
     uint32_t cuts[MODEL_ACTIONS], cut_count; /* labels of steps that pass a bound */
     uint8_t is_cut[MODEL_ACTIONS];
@@ -99,7 +101,12 @@ static int keep_going(struct graph *g)
 {
     if (atomic_load_explicit(&g->cancel, memory_order_relaxed))
         return graph_stop(g, CANCELLED);
-    if (g->options.seconds > 0 && now() - g->started > g->options.seconds)
+    const struct tape *t = g->tape;
+    if (t && t->is_read)
+        return g->status == 0;
+    const int goes_on = t && t->has_been_read;
+    const double seconds = goes_on ? t->seconds : g->options.seconds;
+    if (seconds > 0 && now() - (goes_on ? t->ended : g->started) > seconds)
         return graph_stop(g, NO_TIME);
     return g->status == 0;
 }
@@ -195,18 +202,19 @@ static void modes_of(const struct graph *g)
     model_levelling = g->levelling;
 }
 
-/* Lists the steps of a state (of null: the initial states) in `lister`. */
-static int expand_state(struct graph *g, const uint64_t *state, int phase)
+static void cuts_clear(struct graph *g)
+{
+    while (g->cut_count)
+        g->is_cut[ACTION(g->cuts[--g->cut_count])] = 0;
+}
+
+static int steps_made(struct graph *g, const uint64_t *state)
 {
     struct search *s = g->lister;
     struct worker *w = s->workers[0];
     for (;;) {
         s->listed_count = 0;
-        while (g->cut_count)
-            g->is_cut[ACTION(g->cuts[--g->cut_count])] = 0;
-        expanding = g;
-        modes_of(g);
-        model_phase = phase;
+        cuts_clear(g);
         model_shifts = 0;
         w->source = state;
         w->bounds = 0;
@@ -216,12 +224,102 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
             model_initial(w);
         worker_flush(w);
         if (s->listed_count <= s->listed_room)
-            break;
+            return 1;
         if (!list_has_room(g, s->listed_count))
             return 0;
     }
-    g->bounds |= w->bounds;
-    g->steps += s->listed_count;
+}
+
+/* Of what is listed, and of all that it follows from. */
+static uint64_t steps_sum(const struct graph *g, const uint64_t *state)
+{
+    const struct search *s = g->lister;
+    const uint64_t modes = g->symmetric | g->rebasing << 1 | g->leaving << 2 | g->levelling << 3 | model_phase << 4;
+    const uint64_t first[] = {g->model, modes, state ? hash_state(state) : 0, s->workers[0]->bounds, s->listed_count};
+    uint64_t sum = hash_words(first, 5);
+    for (uint64_t i = 0; i < s->listed_count; i++)
+        sum = hash_words((const uint64_t[]){sum, s->listed_steps[i], hash_state(s->listed + i * MODEL_WORDS)}, 3);
+    for (uint32_t i = 0; i < g->cut_count; i++)
+        sum = hash_words((const uint64_t[]){sum, g->cuts[i]}, 2);
+    return sum;
+}
+
+#define MOST_TAPED 65536 /* steps of one state; the tape ends before one that has more */
+
+static void steps_written(const struct graph *g, const uint64_t *state)
+{
+    const struct search *s = g->lister;
+    if (s->listed_count > MOST_TAPED || too_large) {
+        tape_fails(g->tape);
+        return;
+    }
+    const struct entry e = {steps_sum(g, state), s->workers[0]->bounds, (uint32_t)s->listed_count, g->cut_count};
+    uint32_t numbers[e.count + 1];
+    for (uint32_t i = 0; i < e.count; i++)
+        numbers[i] = state_find(g, s->listed + (uint64_t)i * MODEL_WORDS);
+    tape_put(g->tape, &e, sizeof e, 1);
+    tape_put(g->tape, s->listed_steps, sizeof *s->listed_steps, e.count);
+    tape_put(g->tape, g->cuts, sizeof *g->cuts, e.cut_count);
+    tape_put(g->tape, numbers, sizeof *numbers, e.count);
+    for (uint32_t i = 0; i < e.count; i++)
+        if (numbers[i] == NOBODY)
+            tape_put(g->tape, s->listed + (uint64_t)i * MODEL_WORDS, STATE_BYTES, 1);
+}
+
+/* Whether the next entry of the tape is that of this state. */
+static int steps_read(struct graph *g, const uint64_t *state)
+{
+    struct search *s = g->lister;
+    struct tape *t = g->tape;
+    struct entry e;
+    cuts_clear(g);
+    if (!tape_get(t, &e, sizeof e, 1) || e.count > MOST_TAPED || e.cut_count > MODEL_ACTIONS)
+        return 0;
+    uint32_t numbers[e.count + 1];
+    uint64_t whole = 0;
+    if (!list_has_room(g, e.count) || !tape_get(t, s->listed_steps, sizeof *s->listed_steps, e.count) ||
+        !tape_get(t, g->cuts, sizeof *g->cuts, e.cut_count) || !tape_get(t, numbers, sizeof *numbers, e.count))
+        return 0;
+    for (uint32_t i = 0; i < e.count; i++) {
+        uint64_t *const listed = s->listed + (uint64_t)i * MODEL_WORDS;
+        if (numbers[i] < g->count)
+            copy_state(listed, state_at(g, numbers[i]));
+        else if (whole++, !tape_get(t, listed, STATE_BYTES, 1))
+            return 0;
+    }
+    s->listed_count = e.count;
+    s->workers[0]->bounds = e.bounds;
+    g->cut_count = e.cut_count;
+    if (e.sum != steps_sum(g, state)) {
+        g->cut_count = 0;
+        return 0;
+    }
+    for (uint32_t i = 0; i < g->cut_count; i++)
+        g->is_cut[ACTION(g->cuts[i])] = 1;
+    t->good += (off_t)(sizeof e + (2 * e.count + e.cut_count) * sizeof(uint32_t) + whole * STATE_BYTES);
+    return 1;
+}
+
+/* Lists the steps of a state (of null: the initial states) in `lister`. */
+static int expand_state(struct graph *g, const uint64_t *state, int phase)
+{
+    struct tape *t = g->tape;
+    expanding = g;
+    modes_of(g);
+    model_phase = phase;
+    if (t && t->is_read && !steps_read(g, state)) {
+        if (g->status)
+            return 0; /* for want of memory: the rest of the tape is good */
+        tape_ends(t);
+    }
+    if (!t || !t->is_read) {
+        if (!steps_made(g, state))
+            return 0;
+        if (t && t->file)
+            steps_written(g, state);
+    }
+    g->bounds |= g->lister->workers[0]->bounds;
+    g->steps += g->lister->listed_count;
     g->expanded++;
     return (g->expanded & 1023) || keep_going(g);
 }
@@ -293,6 +391,7 @@ API struct graph *graph_new(const struct options *options, int symmetric, int re
     return g;
 }
 
+API void graph_taped(struct graph *g, struct tape *t, uint64_t model) { g->tape = t, g->model = model; }
 API void graph_cancel(struct graph *g) { atomic_store(&g->cancel, 1); }
 API uint64_t graph_count(const struct graph *g) { return g->count; }
 API uint64_t graph_steps(const struct graph *g) { return g->steps; }

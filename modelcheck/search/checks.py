@@ -7,33 +7,27 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import MappingProxyType
-from typing import assert_never
 
 from oneleader.modelcheck.analysis.dead_messages import looks_at_network
 from oneleader.modelcheck.analysis.number_bounds import caps
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.liveness import late_model
 from oneleader.modelcheck.liveness.futures import Future, futures
-from oneleader.modelcheck.liveness.late_outcome import Late
-from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
-from oneleader.modelcheck.liveness.recovers import Found
-from oneleader.modelcheck.liveness.stays_outcome import Stayed
 from oneleader.modelcheck.parts.search import Spread
+from oneleader.modelcheck.resuming.pieces import kept
 from oneleader.modelcheck.search.alarm import unhurried
+from oneleader.modelcheck.search.answers import all_explored, exploration_answer, results_of, with_futures
 from oneleader.modelcheck.search.beginnings import beginnings, bounds_of_given
 from oneleader.modelcheck.search.engines import Choice, Wanted, engine_for
 from oneleader.modelcheck.search.memory import free_memory
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Progress, Status, described_chance, omission_of
 from oneleader.modelcheck.search.sampling import Sampling, sampling_engine
-from oneleader.modelcheck.search.verdict import STANDARD, Answer, Coverage, Exploration, PropertyResult, Result, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
     QUORUMS_INTERSECT,
-    STANDARD_TEXTS,
     Checked,
-    checked,
     disjoint_quorums,
-    quorum_definitions,
 )
 from oneleader.modelcheck.semantics.reference import initial
 from oneleader.modelcheck.semantics.timed import stated_without, with_time
@@ -45,7 +39,7 @@ from oneleader.spec.fairness import Fairness
 from oneleader.spec.founders import founded, foundings, kind_of
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.protocol import (
-    CHECKED_BY_EXPLORATION,
+    OF_THE_FUTURE,
     Check,
     Fault,
     Network,
@@ -238,20 +232,29 @@ def explore(
         for remark in engine.remarks:
             remarked(remark)
     limits = replace(options.limits, memory_bytes=options.limits.memory_bytes or free_memory())
-    with engine.search(limits if options.spread is None else options.limits) as search:
-        outcome = search.run((lambda progress: watch(model, progress)) if watch is not None else None)
-        outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
-        hit = next(iter(outcome.violations), None)
-        with unhurried():
-            trace = search.trace(hit) if hit is not None else None
+
+    def searched() -> tuple[Outcome, Trace | None, tuple[str, ...]]:
+        with engine.search(limits if options.spread is None else options.limits) as search:
+            found = search.run((lambda progress: watch(model, progress)) if watch is not None else None)
+            with unhurried():
+                run = search.trace(found.violations[0]) if found.violations else None
+        return found, run, search.remarks
+
+    about = "a search", model, options.choice, limits.max_depth
+    is_kept = options.kept is not None and any(one.kind in OF_THE_FUTURE for one in _looked_for(model))
+    outcome, trace, remarks = (
+        kept(about, searched, lambda found: found[0].status is Status.EXHAUSTED) if is_kept else searched()
+    )
+    outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
+    hit = next(iter(outcome.violations), None)
     if hit is not None and trace is not None:
         trace = replace(trace, violation=_violation(trace, hit.checked))
-    answer, reason = _exploration_answer(model, outcome, hit, trace, apart is not None)
+    answer, reason = exploration_answer(model, outcome, hit, trace, apart is not None)
     liveness: tuple[Future, ...] = ()
     if answer is Answer.HOLDS:
         native = options.choice.engine is not Wanted.PYTHON
-        liveness = tuple(futures(model, limits, options.choice.reductions, native=native))
-        answer, reason = _with_futures(liveness, answer, reason, options.spread is not None)
+        liveness = tuple(futures(model, limits, options.choice.reductions, native=native, folder=options.kept))
+        answer, reason = with_futures(liveness, answer, reason, options.spread is not None)
         trace = next((found.trace for found in liveness if found.is_violated), None)
     return Exploration(
         model,
@@ -263,57 +266,11 @@ def explore(
         outcome,
         answer,
         reason,
-        tuple(_results(model, outcome, apart is not None, liveness)),
+        tuple(results_of(model, outcome, apart is not None, liveness)),
         trace,
-        (*engine.remarks, *search.remarks, *_quorum_remark(model, apart), *_invariant_remark(model, hit)),
+        (*engine.remarks, *remarks, *_quorum_remark(model, apart), *_invariant_remark(model, hit)),
         liveness,
     )
-
-
-def _with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_spread: bool) -> tuple[Answer, str]:
-    """The answer with what is said of the future: the worst of all."""
-    for found in liveness:
-        if found.is_violated:
-            return Answer.VIOLATED, f"{found.claim.name}: {_wrong(found)}"
-    for found in liveness:
-        if found.stopped is Status.MEMORY and is_spread:
-            alone = "the future is looked at in the memory of this machine alone"
-            return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}; {alone}"
-        if found.stopped is not None:
-            return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}"
-        if isinstance(found, FoundLed | Late | Stayed) and found.holds is None:
-            return Answer.UNKNOWN, f"{found.claim.name}: {found.reason}{_bounds(found.bounds)}"
-        if isinstance(found, Found) and found.cut:
-            states = "1 state" if found.cut == 1 else f"{found.cut:,} of {found.asked:,} states"
-            return Answer.UNKNOWN, f"{found.claim.name}: not found from {states}{_bounds(found.bounds)}"
-    return answer, reason
-
-
-def _wrong(found: Future) -> str:
-    match found:
-        case Found():
-            return f"out of reach after {_steps(len(found.trace or ()))}"
-        case FoundLed() | Late():
-            return found.reason
-        case Stayed():
-            return found.reason + (f" after {_steps(len(found.trace))}" if found.trace is not None else "")
-        case _:
-            assert_never(found)
-
-
-def _bounds(bounds: tuple[str, ...]) -> str:
-    return f" ({', '.join(bounds)})" if bounds else ""
-
-
-STOPPED = {
-    Status.MEMORY: "the memory limit was reached",
-    Status.TIME: "the time limit was reached",
-    Status.CANCELLED: "interrupted",
-}
-
-
-def _steps(count: int) -> str:
-    return "1 step" if count == 1 else f"{count} steps"
 
 
 def _violation(trace: Trace, item: Checked) -> Violation:
@@ -354,7 +311,7 @@ def _without_search(model: Model) -> Exploration:
 def _interrupted_before(model: Model) -> Exploration:
     """Somebody did not want to wait until the search begins: what was explored before is still told."""
     outcome = Outcome(Status.CANCELLED, 0, 0, (0,), (), frozenset(), frozenset(), 0.0, 0)
-    results = tuple(_results(model, outcome, False, ()))
+    results = tuple(results_of(model, outcome, False, ()))
     reason = "interrupted before the search"
     return Exploration(
         model, "none", 1, False, "off: nothing was searched", (), outcome, Answer.UNKNOWN, reason, results, None
@@ -366,87 +323,6 @@ def _quorum_remark(model: Model, apart: tuple[str, frozenset[int], frozenset[int
         kind, one, other = apart
         shown = [", ".join(f"{kind}{number + 1}" for number in sorted(members)) for members in (one, other)]
         yield f"two quorums of {model.size(kind)} with nobody in common: {{{shown[0]}}} and {{{shown[1]}}}"
-
-
-# Answers -------------------------------------------------------------------------------------------------------------
-
-
-def _exploration_answer(
-    model: Model, outcome: Outcome, hit: Hit | None, trace: Trace | None, apart: bool
-) -> tuple[Answer, str]:
-    if hit is not None:
-        reason = f"{hit.checked.name}: violated after {hit.length} step{'' if hit.length == 1 else 's'}"
-        if trace is None:
-            reason = reason if hit.is_shortest else f"{hit.checked.name}: violated"
-            reason += "; its trace was not found again within the limits"
-        elif not hit.is_shortest or (outcome.sampled is not None and not outcome.sampled.is_shortest):
-            reason += "; a shorter run may exist"
-        return Answer.VIOLATED, reason
-    if apart:
-        return Answer.VIOLATED, f"{QUORUMS_INTERSECT}: violated"
-    depth = outcome.depth
-    if outcome.sampled is not None:
-        said = f"not found in {outcome.sampled.walks:,} random walks, which say nothing of what they did not meet"
-        return Answer.UNKNOWN, f"interrupted; {said}" if outcome.status is Status.CANCELLED else said
-    match outcome.status:
-        case Status.MEMORY:
-            return Answer.UNKNOWN, f"the memory limit was reached at depth {depth}"
-        case Status.TIME:
-            return Answer.UNKNOWN, f"the time limit was reached at depth {depth}"
-        case Status.CANCELLED:
-            return Answer.UNKNOWN, f"interrupted at depth {depth}"
-        case Status.DISK:
-            return Answer.UNKNOWN, f"the disk is full, or has failed, at depth {depth}"
-        case Status.LOST:
-            return Answer.UNKNOWN, f"workers were lost again and again at depth {depth}"
-        case Status.DEPTH:
-            return Answer.UNKNOWN, f"not explored beyond depth {depth}"
-        case Status.EXHAUSTED:
-            return Answer.HOLDS, _all_explored([outcome])
-        case Status.VIOLATION | Status.WALKS:
-            raise AssertionError("a search that ends at a violation says which, and does not walk")
-        case _:
-            assert_never(outcome.status)
-
-
-def _results(model: Model, outcome: Outcome, apart: bool, liveness: tuple[Future, ...]) -> Iterator[PropertyResult]:
-    complete = outcome.status is Status.EXHAUSTED
-    hits = {hit.checked.name: hit for hit in outcome.hits}
-    for item in checked(model):
-        if model.for_proofs and item.declared is None:
-            continue  # another exploration has told
-        kind = item.declared.kind.value if item.declared is not None else STANDARD
-        hit = hits.get(item.name)
-        if hit is not None:
-            result = Result.VIOLATED if item.is_violation else Result.WITNESSED
-        elif not complete:
-            result = Result.UNDECIDED
-        else:
-            result = Result.HOLDS if item.is_violation else Result.NOT_WITNESSED
-        length = hit.length if hit is not None and hit.is_shortest else None
-        if outcome.sampled is not None and not (item.is_violation and outcome.sampled.is_shortest):
-            length = None
-        yield PropertyResult(item.name, kind, item.text, result, length, _stated_without(item.declared))
-    asked = model.only is None or QUORUMS_INTERSECT in model.only
-    if asked and any(True for _ in quorum_definitions(model)):
-        result = Result.VIOLATED if apart else Result.HOLDS
-        yield PropertyResult(QUORUMS_INTERSECT, STANDARD, STANDARD_TEXTS[QUORUMS_INTERSECT], result)
-    futures = {found.claim.name: found for found in liveness}
-    for declared in model.protocol.properties:
-        if declared.kind in CHECKED_BY_EXPLORATION or not (model.only is None or declared.name in model.only):
-            continue
-        found = futures.get(declared.name)
-        result, length = Result.UNDECIDED, None
-        if found is not None and found.holds:
-            result = Result.HOLDS
-        elif found is not None and found.is_violated:
-            result, length = Result.VIOLATED, len(found.trace or ())
-        kind, without = declared.kind.value, _stated_without(declared)
-        yield PropertyResult(declared.name, kind, declared.description, result, length, without)
-
-
-def _stated_without(declared: Property | None) -> tuple[str, ...]:
-    return () if declared is None else tuple(sorted(kind.value for kind in declared.without))
 
 
 def _coverage(protocol: Protocol, explorations: list[Exploration]) -> Coverage:
@@ -479,16 +355,10 @@ def answer_of(explorations: list[Exploration], coverage: Coverage) -> tuple[Answ
         chance = omission_of(outcomes)
         unless = "" if chance is None else f", unless hash compaction left it out: {described_chance(chance)}"
         return Answer.VIOLATED, f"vacuous: something that should happen never does within the bounds{unless}"
-    said = _all_explored(outcomes)
+    said = all_explored(outcomes)
     if any(one.answer is Answer.UNKNOWN for one in explorations):
         said += ", but not for all of what only a proof needs"
     return Answer.HOLDS, said
-
-
-def _all_explored(outcomes: list[Outcome]) -> str:
-    chance = omission_of(outcomes)
-    unless = "" if chance is None else f", unless hash compaction left some out: {described_chance(chance)}"
-    return f"every reachable state within the bounds was explored{unless}"
 
 
 def described_sizes(model: Model) -> str:

@@ -1,0 +1,58 @@
+"""The file from which a question about the future goes on: see `modelcheck/native/tape.c`."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from ctypes import c_char_p, c_double, c_uint64, c_void_p
+from dataclasses import dataclass
+from pathlib import Path
+
+from oneleader.modelcheck.native.engine import Explorer
+
+
+@dataclass
+class _Tape:
+    """It is opened by the library of the first graph, and used by those of the others, too."""
+
+    path: Path
+    seconds: float
+    closing: ExitStack
+    handle: c_void_p | None = None
+
+
+_tape: ContextVar[_Tape | None] = ContextVar("_tape", default=None)
+
+
+@contextmanager
+def taped(path: Path | None, seconds: float) -> Iterator[None]:
+    """The graphs that are made within this are of one question. So many seconds (0: no limit) count from where the
+    file ends."""
+    with ExitStack() as closing:
+        closing.callback(_tape.reset, _tape.set(None if path is None else _Tape(path, seconds, closing)))
+        yield
+
+
+def seconds_left(seconds: float, spent: float) -> float:
+    """Of a limit (0: none), for a further look at the question. With a tape, which counts by itself, all: or reading it
+    would leave no time to find the reductions with which it goes on."""
+    return seconds if not seconds or _tape.get() is not None else max(seconds - spent, 0.01)
+
+
+def attach(explorer: Explorer, graph: c_void_p) -> None:
+    """Has a new graph use the tape, if there is one and it can be opened."""
+    tape, library = _tape.get(), explorer.core
+    if tape is None:
+        return
+    library.tape_open.argtypes, library.tape_open.restype = [c_char_p, c_double], c_void_p
+    library.tape_close.argtypes, library.tape_close.restype = [c_void_p], None
+    library.graph_taped.argtypes, library.graph_taped.restype = [c_void_p, c_void_p, c_uint64], None
+    if tape.handle is None:
+        tape.handle = c_void_p(library.tape_open(os.fsencode(tape.path), tape.seconds))
+        if tape.handle.value is not None:
+            tape.closing.callback(library.tape_close, tape.handle)
+    model = int.from_bytes(hashlib.sha256(explorer.emitted.text.encode()).digest()[:8])
+    library.graph_taped(graph, tape.handle, model)

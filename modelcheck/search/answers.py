@@ -1,0 +1,156 @@
+"""What is said of one exploration, and of each of its properties, by how its searches have ended."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import assert_never
+
+from oneleader.modelcheck.liveness.futures import Future
+from oneleader.modelcheck.liveness.late_outcome import Late
+from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
+from oneleader.modelcheck.liveness.recovers import Found
+from oneleader.modelcheck.liveness.stays_outcome import Stayed
+from oneleader.modelcheck.search.outcome import Hit, Outcome, Status, described_chance, omission_of
+from oneleader.modelcheck.search.verdict import STANDARD, Answer, PropertyResult, Result
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import (
+    QUORUMS_INTERSECT,
+    STANDARD_TEXTS,
+    checked,
+    quorum_definitions,
+)
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.protocol import (
+    CHECKED_BY_EXPLORATION,
+    Property,
+)
+
+
+def exploration_answer(
+    model: Model, outcome: Outcome, hit: Hit | None, trace: Trace | None, apart: bool
+) -> tuple[Answer, str]:
+    if hit is not None:
+        reason = f"{hit.checked.name}: violated after {hit.length} step{'' if hit.length == 1 else 's'}"
+        if trace is None:
+            reason = reason if hit.is_shortest else f"{hit.checked.name}: violated"
+            reason += "; its trace was not found again within the limits"
+        elif not hit.is_shortest or (outcome.sampled is not None and not outcome.sampled.is_shortest):
+            reason += "; a shorter run may exist"
+        return Answer.VIOLATED, reason
+    if apart:
+        return Answer.VIOLATED, f"{QUORUMS_INTERSECT}: violated"
+    depth = outcome.depth
+    if outcome.sampled is not None:
+        said = f"not found in {outcome.sampled.walks:,} random walks, which say nothing of what they did not meet"
+        return Answer.UNKNOWN, f"interrupted; {said}" if outcome.status is Status.CANCELLED else said
+    match outcome.status:
+        case Status.MEMORY:
+            return Answer.UNKNOWN, f"the memory limit was reached at depth {depth}"
+        case Status.TIME:
+            return Answer.UNKNOWN, f"the time limit was reached at depth {depth}"
+        case Status.CANCELLED:
+            return Answer.UNKNOWN, f"interrupted at depth {depth}"
+        case Status.DISK:
+            return Answer.UNKNOWN, f"the disk is full, or has failed, at depth {depth}"
+        case Status.LOST:
+            return Answer.UNKNOWN, f"workers were lost again and again at depth {depth}"
+        case Status.DEPTH:
+            return Answer.UNKNOWN, f"not explored beyond depth {depth}"
+        case Status.EXHAUSTED:
+            return Answer.HOLDS, all_explored([outcome])
+        case Status.VIOLATION | Status.WALKS:
+            raise AssertionError("a search that ends at a violation says which, and does not walk")
+        case _:
+            assert_never(outcome.status)
+
+
+def results_of(model: Model, outcome: Outcome, apart: bool, liveness: tuple[Future, ...]) -> Iterator[PropertyResult]:
+    complete = outcome.status is Status.EXHAUSTED
+    hits = {hit.checked.name: hit for hit in outcome.hits}
+    for item in checked(model):
+        if model.for_proofs and item.declared is None:
+            continue  # another exploration has told
+        kind = item.declared.kind.value if item.declared is not None else STANDARD
+        hit = hits.get(item.name)
+        if hit is not None:
+            result = Result.VIOLATED if item.is_violation else Result.WITNESSED
+        elif not complete:
+            result = Result.UNDECIDED
+        else:
+            result = Result.HOLDS if item.is_violation else Result.NOT_WITNESSED
+        length = hit.length if hit is not None and hit.is_shortest else None
+        if outcome.sampled is not None and not (item.is_violation and outcome.sampled.is_shortest):
+            length = None
+        yield PropertyResult(item.name, kind, item.text, result, length, _stated_without(item.declared))
+    asked = model.only is None or QUORUMS_INTERSECT in model.only
+    if asked and any(True for _ in quorum_definitions(model)):
+        result = Result.VIOLATED if apart else Result.HOLDS
+        yield PropertyResult(QUORUMS_INTERSECT, STANDARD, STANDARD_TEXTS[QUORUMS_INTERSECT], result)
+    futures = {found.claim.name: found for found in liveness}
+    for declared in model.protocol.properties:
+        if declared.kind in CHECKED_BY_EXPLORATION or not (model.only is None or declared.name in model.only):
+            continue
+        found = futures.get(declared.name)
+        result, length = Result.UNDECIDED, None
+        if found is not None and found.holds:
+            result = Result.HOLDS
+        elif found is not None and found.is_violated:
+            result, length = Result.VIOLATED, len(found.trace or ())
+        kind, without = declared.kind.value, _stated_without(declared)
+        yield PropertyResult(declared.name, kind, declared.description, result, length, without)
+
+
+def _stated_without(declared: Property | None) -> tuple[str, ...]:
+    return () if declared is None else tuple(sorted(kind.value for kind in declared.without))
+
+
+def with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_spread: bool) -> tuple[Answer, str]:
+    """The answer with what is said of the future: the worst of all."""
+    for found in liveness:
+        if found.is_violated:
+            return Answer.VIOLATED, f"{found.claim.name}: {_wrong(found)}"
+    for found in liveness:
+        if found.stopped is Status.MEMORY and is_spread:
+            alone = "the future is looked at in the memory of this machine alone"
+            return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}; {alone}"
+        if found.stopped is not None:
+            return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}"
+        if isinstance(found, FoundLed | Late | Stayed) and found.holds is None:
+            return Answer.UNKNOWN, f"{found.claim.name}: {found.reason}{_bounds(found.bounds)}"
+        if isinstance(found, Found) and found.cut:
+            states = "1 state" if found.cut == 1 else f"{found.cut:,} of {found.asked:,} states"
+            return Answer.UNKNOWN, f"{found.claim.name}: not found from {states}{_bounds(found.bounds)}"
+    return answer, reason
+
+
+def _wrong(found: Future) -> str:
+    match found:
+        case Found():
+            return f"out of reach after {_steps(len(found.trace or ()))}"
+        case FoundLed() | Late():
+            return found.reason
+        case Stayed():
+            return found.reason + (f" after {_steps(len(found.trace))}" if found.trace is not None else "")
+        case _:
+            assert_never(found)
+
+
+def _bounds(bounds: tuple[str, ...]) -> str:
+    return f" ({', '.join(bounds)})" if bounds else ""
+
+
+STOPPED = {
+    Status.MEMORY: "the memory limit was reached",
+    Status.TIME: "the time limit was reached",
+    Status.CANCELLED: "interrupted",
+}
+
+
+def _steps(count: int) -> str:
+    return "1 step" if count == 1 else f"{count} steps"
+
+
+def all_explored(outcomes: list[Outcome]) -> str:
+    chance = omission_of(outcomes)
+    unless = "" if chance is None else f", unless hash compaction left some out: {described_chance(chance)}"
+    return f"every reachable state within the bounds was explored{unless}"
