@@ -7,7 +7,7 @@ import os
 import re
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from click.exceptions import Exit
@@ -25,6 +25,7 @@ from oneleader.modelcheck.analysis.reductions import (
     DEAD_VARIABLES,
     PARTIAL_ORDER,
     SYMMETRY,
+    steps_commute,
 )
 from oneleader.modelcheck.resuming.checks import kept_check
 from oneleader.modelcheck.search.blocked import with_what_stops_it
@@ -77,20 +78,24 @@ def run(request: CheckOptions) -> None:
         resumed(request.resume, "check", protocol.source.sha256) as kept,
         spread_of(request, options.limits.threads, remarked) as spread,
     ):
-        status = _checked(protocol, checks, replace(options, kept=request.resume, spread=spread), request, remarked)
-        kept.has_more_to_do = request.beyond is not None and status == EXIT_STATUS[Answer.HOLDS]
+        verdicts = _checked(protocol, checks, replace(options, kept=request.resume, spread=spread), request, remarked)
+        status = max((verdict.exit_status for verdict in verdicts), key=_gravity)
+        searched = (one.outcome for verdict in verdicts for one in verdict.explorations if one.outcome is not None)
+        may_be_shorter = any(not hit.is_shortest for outcome in searched for hit in outcome.violations)
+        kept.has_more_to_do = may_be_shorter or (request.beyond is not None and status == EXIT_STATUS[Answer.HOLDS])
         raise Exit(status)
 
 
 def _checked(
     protocol: Protocol, checks: tuple[Check, ...], options: Options, request: CheckOptions, remarked: Remarked
-) -> int:
-    """Tells the verdicts, and gives the exit status."""
+) -> list[Verdict]:
+    """Finds the verdicts, and tells them."""
     once, beyond = replace(options, kept=None), _seconds(request.beyond)
     verdicts: list[Verdict] = []
     for one in checks:
         try:
             with problems_told(), progress_line(request.progress) as told:
+                told("compiling the model")
                 verdict = kept_check(protocol, one, options, _watching(told), remarked=remarked)
                 if not _interrupted(verdict):
                     verdict = with_what_stops_it(protocol, one, verdict, replace(once, spread=None))
@@ -102,8 +107,9 @@ def _checked(
         verdicts.append(verdict)
         if not request.as_json:
             _show(verdict, request)
-        if options.spread is None and any(map(_would_go_on_from_disk, verdict.explorations)):
-            remarked("with --disk FOLDER a search goes on where memory ends")
+        if options.spread is None:
+            for advice in (line for one in verdict.explorations for line in _for_want_of_memory(one, options)):
+                remarked(advice)
         if verdict.answer is Answer.VIOLATED or _interrupted(verdict):
             break
     further = None
@@ -119,12 +125,20 @@ def _checked(
     for trace in map(_trace, verdicts):
         if trace is not None and request.trace is not None:
             save_trace(trace, request.trace, request.spec)
-    return max((verdict.exit_status for verdict in verdicts), key=_gravity)
+    return verdicts
 
 
-def _would_go_on_from_disk(exploration: Exploration) -> bool:
-    outcome = exploration.outcome if exploration.engine == "native" else None
-    return outcome is not None and outcome.sampled is None and outcome.status is Status.MEMORY
+def _for_want_of_memory(exploration: Exploration, options: Options) -> Iterator[str]:
+    """What may help a search in one table that has ended there."""
+    outcome, after = exploration.outcome if exploration.engine == "native" else None, options.choice.reduced_after
+    if outcome is None or outcome.sampled is not None or outcome.status is not Status.MEMORY:
+        return
+    is_plain = outcome.reduced_after is None and options.limits.max_depth is None
+    if is_plain and after is not None and 1000 < outcome.states <= after and steps_commute(exploration.model):
+        yield "with --reduce-after 1000, partial order reduction sets in before memory ends"
+    instead = "" if options.choice.fingerprints is None else " in the place of --hash-compaction"
+    anew = "" if options.kept is None else "; it cannot take up what was kept without it"
+    yield f"with --disk FOLDER{instead} a search goes on where memory ends{anew}"
 
 
 def _raised(

@@ -10,15 +10,21 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from click import get_current_context
 from click.exceptions import Exit
 
 from oneleader import __version__
 from oneleader.commands.console import fail
 from oneleader.modelcheck.resuming.pieces import InUse, Pieces, keeping
+from oneleader.modelcheck.resuming.values import digest
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.cache import cache_directory
 
 PIECES, SECRET = "pieces", "resume.key"
+ASKED = "asked-"
+"""Begins the name of an empty file for each question that has no answer yet."""
+OF_A_QUESTION = ("within", "checks", "properties", "sizes", "nodes", "network", "faults", "fairness", "timed")
+"""The options that say what is asked, and not how it is found out."""
 ANSWERS = (EXIT_STATUS[Answer.HOLDS], EXIT_STATUS[Answer.VIOLATED])
 
 
@@ -49,6 +55,9 @@ def resumed(folder: Path | None, command: str, *specs: str) -> Iterator[Resumed]
         except OSError as problem:
             fail(f"--resume: {folder} cannot be used: {problem}")
         _tell_found(folder, pieces, has_searches(folder))
+        asked = folder / (ASKED + digest(_question())[:16])
+        with suppress(OSError):
+            asked.touch()
         is_answered = False
         try:
             yield work
@@ -62,10 +71,21 @@ def resumed(folder: Path | None, command: str, *specs: str) -> Iterator[Resumed]
             has_work = bool(pieces.before or pieces.added) or has_searches(folder)
             if (is_answered and not work.has_more_to_do) or not (has_work or pieces.refused):
                 with suppress(OSError):
-                    (folder / PIECES).unlink()
-                done_with(folder)
+                    asked.unlink()
+                if has_work and any(folder.glob(f"{ASKED}*")):
+                    _tell(f"{folder} stays: it has work on other sizes or properties, which has no answer yet")
+                else:
+                    for file in (folder / PIECES, *folder.glob(f"{ASKED}*")):
+                        with suppress(OSError):
+                            file.unlink()
+                    done_with(folder)
             elif has_work and not pieces.problem:
                 _tell(f"what is done is kept in {folder}; the same command goes on from there")
+
+
+def _question() -> object:
+    context = get_current_context(silent=True)
+    return [] if context is None else [repr(context.params.get(name)) for name in OF_A_QUESTION]
 
 
 def refuse_inside(folder: Path | None, certificate: Path | None) -> None:

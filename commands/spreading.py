@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from oneleader.commands.console import fail
 from oneleader.commands.options.checking import CheckOptions
+from oneleader.commands.progress import progress_line
 from oneleader.modelcheck.parts.ray_cluster import LOCAL, NoCluster, connected, is_address, machines
 from oneleader.modelcheck.parts.ray_team import RayTeam
 from oneleader.modelcheck.parts.search import Spread
@@ -61,10 +62,12 @@ def spread_of(request: CheckOptions, threads: int, remarked: Callable[[str], Non
         with Here(threads) as here:
             yield Spread(here, folder)
         return
-    with cluster_told(request.on), connected(request.on):
+    with cluster_told(request.on), ExitStack() as stack:
+        with progress_line(request.progress) as told:
+            told("starting Ray" if request.on == LOCAL else "connecting to Ray")
+            stack.enter_context(connected(request.on))
         workers = request.workers or (LOCAL_WORKERS if request.on == LOCAL else None)
-        with RayTeam(workers, request.threads) as team:
-            yield Spread(team, folder)
+        yield Spread(stack.enter_context(RayTeam(workers, request.threads)), folder)
 
 
 def _try_folder(folder: Path, remarked: Callable[[str], None]) -> None:

@@ -38,7 +38,10 @@ class MistakePart(Part):
     by: Annotated[str | None, said("Which property notices it first, or `coverage`, or `refines`.")]
     why: Annotated[str, said("Why it is noticed, or why nothing is known; else empty.")]
     within: Annotated[str, said("The size at which that was found, in words; else empty.")]
-    length: Annotated[Count | None, said("Of the shortest run that shows it; null where none does.")]
+    length: Annotated[
+        Count | None,
+        said("Of the shortest run that shows it; null where none does, or a limit ended the search for it."),
+    ]
     lost: Annotated[bool, said("Whether that run is one that the changed spec has no more, and it has no new one.")]
     checks: Annotated[list[str], said("Those that it was put to.")]
     reached: Annotated[list[str], said("Of `no difference`: the bounds beyond which nothing is said.")]

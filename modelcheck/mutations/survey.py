@@ -31,7 +31,8 @@ from oneleader.modelcheck.parts.ray_sweeps import submitted
 from oneleader.modelcheck.resuming.checks import kept_check
 from oneleader.modelcheck.resuming.pieces import Piece, shortly
 from oneleader.modelcheck.search.alarm import interrupted_after
-from oneleader.modelcheck.search.checks import STOPPED, Options
+from oneleader.modelcheck.search.answers import STOPPED
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.outcome import Status
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE

@@ -20,7 +20,7 @@ from oneleader.spec.types import SetType, Type
 
 def commits(e: Emission) -> Iterator[str]:
     """What is common to all steps: history, step properties, the canonical form, packing."""
-    leaving, is_ahead = _leaving(e), e.reductions.partial_order
+    leaving = _leaving(e)
     step_checks = [
         _step_check(e, number, item)
         for number, item in enumerate(e.properties)
@@ -47,9 +47,7 @@ def commits(e: Emission) -> Iterator[str]:
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
             f"    settle_{kind.name}({mine.format('rows')});\n"
             + ("    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n" if e.goals is not None else "")
-            + ("    if (w->ahead.doing != STEPPING) { step_ahead(w, rows); return; }\n" if is_ahead else "")
-            + f"    const int seen = {_seen(e, index)};\n"
-            f"{_forget(e, index)}    finish(w, from, rows, step, seen);\n}}"
+            + ("    step_ahead(w, rows);\n}" if e.reductions.partial_order else _finished(e, index))
         )
         yield (
             f"/* A process has run: `y` is its row now, `base` all rows but for that, `from` the state before. */\n"
@@ -61,6 +59,10 @@ def commits(e: Emission) -> Iterator[str]:
             f"    uint64_t row[{max(words, 1)}]; /* a copy, for `y` to stay in registers */\n"
             f"    copy_words(row, y, {words});\n    change_{kind.name}(w, from, base, me, row, step);\n}}"
         )
+
+
+def _finished(e: Emission, index: int) -> str:
+    return f"    const int seen = {_seen(e, index)};\n{_forget(e, index)}    finish(w, from, rows, step, seen);\n}}"
 
 
 def _leaving(e: Emission) -> str:

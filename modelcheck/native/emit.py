@@ -53,6 +53,7 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None) -> Emitt
     emission = Emission(layout, bounds_of(layout), checked(model), reduced, goals)
     if not reduced.partial_order:
         return Emitted(whole(emission, start.state), layout, emission.properties, emission.bounds, reduced, start)
+    emission = replace(emission, properties=(*emission.properties, partial_order.TOO_MUCH))
     as_of_steps = tuple(replace(item, in_step=True) for item in emission.properties)
     text = whole(emission, start.state, steps=partial_order.expand)
     return Emitted(text, layout, as_of_steps, emission.bounds, reduced, start)

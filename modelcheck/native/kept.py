@@ -18,6 +18,7 @@ SUFFIX = ".search"
 HEADER = json.dumps({"format": "oneleader-search", "version": 1})
 EVERY = 300.0
 """Seconds between two times that a running search is written down; it waits for the end of a level."""
+WENT_ON = "it went on from depth"
 DAMAGED, TOO_LARGE = 1, 2
 
 
@@ -69,7 +70,7 @@ class KeptSearch(NativeSearch):
         """As any search; one that ends early is written down."""
         outcome = super().run(watch, every)
         if self.went_on_from is not None:
-            self.remarks += (f"it went on from depth {self.went_on_from.depth}, where it had ended before",)
+            self.remarks += (f"{WENT_ON} {self.went_on_from.depth}, where it had ended before",)
         if outcome.status in (Status.MEMORY, Status.TIME, Status.CANCELLED, Status.DEPTH):
             with interrupts(lambda: None):
                 is_kept = self.explorer.core.search_keep(self._search)

@@ -15,7 +15,7 @@ from typing import Self, TypeVar
 import msgspec
 
 from oneleader.modelcheck.native.engine import Explorer, Words, interrupts
-from oneleader.modelcheck.native.kept import SUFFIX, NotKept
+from oneleader.modelcheck.native.kept import SUFFIX, WENT_ON, NotKept
 from oneleader.modelcheck.native.part import Figures
 from oneleader.modelcheck.parts.holding import Holding
 from oneleader.modelcheck.parts.journal import Journal
@@ -87,7 +87,7 @@ class PartedSearch:
         try:
             if (note := journal.last_note()) is not None:
                 self._totals = msgspec.json.decode(note, type=Totals)
-                self._remarks += (f"it went on from depth {len(self._totals.levels) - 1}, where it had ended before",)
+                self._remarks += (f"{WENT_ON} {len(self._totals.levels) - 1}, where it had ended before",)
         except NotKept:
             journal.close()
             raise

@@ -49,7 +49,7 @@ class _Explored:
     def keep(self, found: Exploration) -> None:
         if self.found is not None or found.is_interrupted:
             return
-        if found.answer is Answer.HOLDS or (found.answer is Answer.VIOLATED and found.trace is not None):
+        if found.answer is Answer.HOLDS or (found.answer is Answer.VIOLATED and found.has_shortest_run):
             self._answered.keep(found)
         elif self._ended is not None and found.answer is Answer.UNKNOWN and not found.model.for_proofs:
             self._ended.keep(found)

@@ -26,6 +26,7 @@ from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, W
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.search.reducing import ReducingSearch, Search
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import checked
 from oneleader.modelcheck.traces.trace import Trace
 
 HOW_TO_GET_A_COMPILER = (
@@ -127,9 +128,10 @@ def native_engine(
     plain = _native_search(model, reductions, kept, spread)
     after = choice.reduced_after if choice.reductions == ALL and steps_commute(model) else None
 
-    def reduced() -> Search:
+    def reduced(witnessed: frozenset[str]) -> Search:
+        left = replace(model, only=frozenset(item.name for item in checked(model)) - witnessed)
         try:
-            return _native_search(model, replace(reductions, partial_order=True), kept, spread)
+            return _native_search(left, replace(reductions, partial_order=True), kept, spread)
         except (NoCompiler, CompilerFailed) as problem:
             raise NoEngine(f"{problem}; --without partial-order may help") from problem
 

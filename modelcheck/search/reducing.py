@@ -10,6 +10,8 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from typing import Self
 
+from oneleader.modelcheck.native.kept import WENT_ON
+from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Status, Watch
 from oneleader.modelcheck.traces.shortened import shortened
 from oneleader.modelcheck.traces.trace import Trace
@@ -17,18 +19,21 @@ from oneleader.modelcheck.traces.trace import Trace
 Search = Callable[[Limits], AbstractContextManager[Running]]
 
 SHORTENING_SECONDS = 5.0
+GIVEN_UP = f"partial order reduction was given up: {TOO_MUCH.name}"
 
 
 class ReducingSearch:
-    """`reduced` compiles the search with partial order reduction, which takes over after so many states. To be
-    closed."""
+    """`reduced` compiles the search with partial order reduction, without the properties that are witnessed
+    already; it takes over after so many states. To be closed."""
 
-    def __init__(self, plain: Search, reduced: Callable[[], Search], after: int, limits: Limits) -> None:
+    def __init__(self, plain: Search, reduced: Callable[[frozenset[str]], Search], after: int, limits: Limits) -> None:
         self._plain, self._reduced, self._after, self._limits = plain, reduced, after, limits
         self._open = ExitStack()
         self._last: Running | None = None
         self._traces: dict[Hit, Trace | None] = {}
         self._spent = 0.0
+        self._remarks: tuple[str, ...] = ()
+        self._is_plain_again = False
 
     def __enter__(self) -> Self:
         return self
@@ -38,7 +43,9 @@ class ReducingSearch:
 
     @property
     def remarks(self) -> tuple[str, ...]:
-        return () if self._last is None else self._last.remarks
+        last = () if self._last is None else self._last.remarks
+        # The plain search goes on from the file that it has written itself.
+        return (*self._remarks, *(one for one in last if not (self._is_plain_again and one.startswith(WENT_ON))))
 
     def _searched(self, search: Search, watch: Watch | None, max_states: int = 0) -> Outcome:
         """There is memory for one search at a time, and the limit of time is for all of them."""
@@ -54,28 +61,49 @@ class ReducingSearch:
         assert self._last is not None
         return self._last.trace(hit)
 
+    def _plainly(self, watch: Watch | None) -> Outcome:
+        self._is_plain_again = True
+        return self._searched(self._plain, watch)
+
     def run(self, watch: Watch | None = None) -> Outcome:
         first = self._searched(self._plain, watch, self._after)
         if first.status is not Status.DEPTH:
             return first
-        try:
-            reduced = self._reduced()
-        except KeyboardInterrupt:
-            return replace(first, status=Status.CANCELLED)
-        second = self._searched(reduced, watch)
-        known = {hit.checked for hit in first.hits}
-        hits = (*first.hits, *(hit for hit in second.hits if hit.checked not in known))
-        found = replace(second, hits=hits, covered=first.covered | second.covered, reduced_after=first.states)
-        if found.violations:
+        self._remarks = tuple(one for one in self.remarks if one.startswith(WENT_ON))
+        found = self._reducing(first, watch)
+        if found is None:
+            self._remarks += (GIVEN_UP,)
+            found = self._plainly(watch)
+        elif found.violations:
             found = self._shortest(found, watch)
+        else:
+            self._remarks = ()
         return replace(found, seconds=self._spent)
+
+    def _reducing(self, first: Outcome, watch: Watch | None) -> Outcome | None:
+        """None where it is too much. A `reachable` often sees more than all else: it is tried again without those that
+        have found their witnesses by then."""
+        witnesses = first.witnesses
+        while True:
+            try:
+                reduced = self._reduced(frozenset(hit.checked.name for hit in witnesses))
+            except KeyboardInterrupt:
+                return replace(first, status=Status.CANCELLED)
+            found = self._searched(reduced, watch)
+            hits = tuple(hit for hit in found.hits if hit.checked != TOO_MUCH)
+            if len(hits) == len(found.hits) or len(hits) > len(found.witnesses):
+                covered = first.covered | found.covered
+                return replace(found, hits=(*witnesses, *hits), covered=covered, reduced_after=first.states)
+            if not hits:
+                return None
+            witnesses += hits
 
     def _shortest(self, found: Outcome, watch: Watch | None) -> Outcome:
         """What the plain search says, if it gets as far; else the run that is known, with what it can do without left
         out."""
         hit = found.violations[0]
         trace = self._trace(hit)
-        plain = self._searched(self._plain, watch)
+        plain = self._plainly(watch)
         for shortest in plain.violations[:1]:
             self._traces[shortest] = self._trace(shortest)
             if trace is None or self._traces[shortest] is not None:
@@ -84,7 +112,7 @@ class ReducingSearch:
             trace = shortened(trace, hit.checked, SHORTENING_SECONDS)
             hit = replace(hit, length=len(trace))
         self._traces[hit] = trace
-        status = Status.CANCELLED if plain.status is Status.CANCELLED else Status.VIOLATION
+        status = Status.VIOLATION if plain.status is Status.EXHAUSTED else plain.status
         return replace(found, status=status, hits=(*found.witnesses, hit))
 
     def trace(self, hit: Hit) -> Trace | None:

@@ -75,6 +75,12 @@ class Exploration:
     """What was found about the properties of the future: of a search that found nothing wrong with states and steps."""
 
     @property
+    def has_shortest_run(self) -> bool:
+        """Whether there is a counterexample, and more time or memory would find no better one."""
+        violations = () if self.outcome is None else self.outcome.violations
+        return self.trace is not None and all(hit.is_shortest for hit in violations)
+
+    @property
     def is_interrupted(self) -> bool:
         """Whether somebody did not want to wait for its end."""
         statuses = [self.outcome.status if self.outcome is not None else None, *(one.stopped for one in self.liveness)]

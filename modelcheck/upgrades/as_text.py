@@ -170,6 +170,7 @@ def _looked_at(way: str, asked: Asked) -> Iterator[str]:
         yield f"  {described_sizes(one.model)}, {described_bounds(one.model)}: {one.reason}"
         if one.outcome is not None:
             orbits = " up to symmetry" if one.symmetric else ""
+            orbits += "" if one.outcome.reduced_after is None else ", each for many by partial order reduction"
             claims = "one leader for each token, no token falls"
             for future in one.liveness:
                 who = "without those whom a quorum can spare" if future.claim.quorum_of else "where all are there"

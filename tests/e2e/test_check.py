@@ -106,6 +106,15 @@ def test_a_reduced_search_goes_on_where_it_has_ended(tmp_path: Path) -> None:
     assert "partial order" in done["reductions"]
 
 
+@pytest.mark.slow
+def test_an_answer_to_another_question_leaves_what_is_kept(tmp_path: Path) -> None:
+    asked = RAFT, "-p", "one_leader_per_token", "--resume", str(tmp_path / "kept"), "--within"
+    assert run(*asked, "3 nodes, term <= 2", "--depth", "6").returncode == UNKNOWN
+    assert "kept stays" in run(*asked, "2 nodes, term <= 2").stderr
+    assert "went on from depth 6" in run(*asked, "3 nodes, term <= 2").stdout
+    assert not (tmp_path / "kept").exists()
+
+
 def test_a_protocol_that_is_violated(forgetful: str) -> None:
     done = run(forgetful, "--check", "quick")
     assert done.returncode == VIOLATED

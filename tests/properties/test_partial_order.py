@@ -17,8 +17,7 @@ from hypothesis import strategies as st
 from oneleader.modelcheck.analysis.dead_messages import looks_at_network
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, reductions_of, steps_commute
 from oneleader.modelcheck.native import build
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import Explorer, NativeSearch, compiled, explorer
+from oneleader.modelcheck.native.engine import Explorer, NativeSearch, explorer
 from oneleader.modelcheck.native.partial_order.unfolded import as_asked, unfolded
 from oneleader.modelcheck.parts.search import Spread
 from oneleader.modelcheck.parts.team import Here
@@ -42,8 +41,6 @@ from tests.properties.test_engines import drawn, everything, referred
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 FAULTS = ("none", "restart", "restart", "restart up to 1", "crash", "crash up to 1", "disk loss", "disk loss up to 1")
-CRAMPED = ("", "", "#define MOST_HELD 6\n", "#define MOST_VIEWS 2\n")
-"""With these, some states stand for too much."""
 
 
 def _facts(text: str, kind: ProcessKind, who: str, after: str = "{}") -> Iterator[str]:
@@ -79,11 +76,13 @@ def _claim(protocol: Protocol, number: int, chance: Random) -> str:
     own = chance.choice(protocol.kinds) if chance.random() < 0.7 else None
     body, names = said(own, "") if own else "true", {own.name: ["self"]} if own else {}
     quantifiers = ""
-    for other in range(chance.randint(0, 1) if own else 2):
+    for other in range(chance.randint(0, 2) if own else chance.randint(2, 3)):
         kind, name = chance.choice(protocol.kinds), f"other{other}"
-        apart = "".join(f"{name} != {before} and " for before in names.get(kind.name, ()))
+        apart = "".join(f"{name} != {before} and " for before in names.get(kind.name, ()) if chance.random() < 0.6)
         names.setdefault(kind.name, []).append(name)
-        quantifiers += f"exists {name} in {kind.name}: "
+        quantifiers += (
+            f"{chance.choice(['exists', 'exists', 'exists', 'forall', 'not exists'])} {name} in {kind.name}: "
+        )
         body += f" and {apart}{said(kind, f'{name}.')}"
     at = f" at {own.name}" if own and len(protocol.kinds) > 1 else ""
     return f"{word} aimed{number}{at}: {'' if word == 'reachable' else 'not '}({quantifiers}{body})\n"
@@ -107,15 +106,14 @@ def commuting_models(limit: int = 1500) -> st.SearchStrategy[Explored]:
     return found.filter(lambda found: bool(found) and len(found.graph.successors) > 20)
 
 
-def reduced_explorer(model: Model, wanted: frozenset[str] = ALL, cramped: str = "") -> Explorer:
+def reduced_explorer(model: Model, wanted: frozenset[str] = ALL) -> Explorer:
     assert steps_commute(model)
-    emitted = emit(model, replace(reductions_of(model, wanted), partial_order=True))
-    return compiled(replace(emitted, text=cramped + emitted.text))
+    return explorer(model, replace(reductions_of(model, wanted), partial_order=True))
 
 
-def hold_against(model: Model, expected, wanted: frozenset[str], cramped: str) -> int:
+def hold_against(model: Model, expected, wanted: frozenset[str]) -> int:
     """It finds what a full search finds, and has a run to each of the last. Says how many states it has stored."""
-    native = reduced_explorer(model, wanted, cramped)
+    native = reduced_explorer(model, wanted)
     outcome = everything(native)
     assert {hit.checked.name for hit in outcome.hits} == {hit.checked.name for hit in expected.hits}
     assert outcome.covered == expected.covered
@@ -136,34 +134,34 @@ def hold_against(model: Model, expected, wanted: frozenset[str], cramped: str) -
 @settings(drawn, max_examples=3)
 @given(commuting_models(400))
 def test_it_finds_what_the_reference_finds(found: Explored) -> None:
-    assert hold_against(found.model, referred(found), ALL, "") <= len(found.graph.successors)
+    assert hold_against(found.model, referred(found), ALL) <= len(found.graph.successors)
 
 
 @pytest.mark.slow
 @settings(drawn, max_examples=60)
-@given(commuting_models(), st.sampled_from([ALL, ALL - {SYMMETRY}, frozenset()]), st.sampled_from(CRAMPED))
-def test_also_with_fewer_reductions_and_less_room(found: Explored, wanted: frozenset[str], cramped: str) -> None:
-    hold_against(found.model, referred(found), wanted, cramped)
+@given(commuting_models(), st.sampled_from([ALL, ALL - {SYMMETRY}, frozenset()]))
+def test_also_with_fewer_reductions(found: Explored, wanted: frozenset[str]) -> None:
+    hold_against(found.model, referred(found), wanted)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "row", "faults", "cramped"),
+    ("name", "row", "faults"),
     [
-        ("raft", "3 nodes, term <= 3", "restart", ""),
-        ("raft", "4 nodes, term <= 2", "crash", "#define MOST_VIEWS 4\n"),
-        ("raft", "3 nodes, term <= 2", "disk loss up to 1, restart up to 1", "#define MOST_HELD 14\n"),
-        ("prevote", "3 nodes, term <= 2", "restart", ""),
-        ("production", "3 nodes, term <= 2", "restart", ""),
-        ("production", "2 nodes, term <= 1", "disk loss", "#define MOST_HELD 24\n"),
-        ("paxos", "3 nodes, promised.round <= 2", "restart", ""),
-        ("viewstamped", "3 replicas, round <= 0", "restart", ""),
-        ("zookeeper_election", "2 servers, round <= 2, accepted_epoch <= 2", "restart", ""),
-        ("raft_log", "2 nodes, term <= 2", "crash", ""),
-        ("production_members", "2 nodes, term <= 2, version <= 1", "restart", ""),
+        ("raft", "3 nodes, term <= 3", "restart"),
+        ("raft", "4 nodes, term <= 2", "crash"),
+        ("raft", "3 nodes, term <= 2", "disk loss up to 1, restart up to 1"),
+        ("prevote", "3 nodes, term <= 2", "restart"),
+        ("production", "3 nodes, term <= 2", "restart"),
+        ("production", "2 nodes, term <= 1", "disk loss"),
+        ("paxos", "3 nodes, promised.round <= 2", "restart"),
+        ("viewstamped", "3 replicas, round <= 0", "restart"),
+        ("zookeeper_election", "2 servers, round <= 2, accepted_epoch <= 2", "restart"),
+        ("raft_log", "2 nodes, term <= 2", "crash"),
+        ("production_members", "2 nodes, term <= 2, version <= 1", "restart"),
     ],
 )
-def test_shipped_elections_with_properties_by_chance(name, row, faults, cramped, monkeypatch) -> None:
+def test_shipped_elections_with_properties_by_chance(name, row, faults, monkeypatch) -> None:
     """They go deeper than what is drawn, and have circles."""
     monkeypatch.setattr(build, "FLAGS", (*build.FLAGS, "-O1"))
     path, chance = ROOT / "spec" / "protocols" / f"{name}.elect", Random(row + faults)
@@ -175,7 +173,7 @@ def test_shipped_elections_with_properties_by_chance(name, row, faults, cramped,
     model = replace(model, protocol=replace(model.protocol, properties=unseeing))
     full = everything(explorer(model))
     assert len(full.hits) < len(unseeing)
-    assert hold_against(model, full, ALL, cramped) < full.states or cramped
+    assert hold_against(model, full, ALL) < full.states
 
 
 @pytest.mark.slow

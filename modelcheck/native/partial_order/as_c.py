@@ -16,6 +16,9 @@ from oneleader.modelcheck.semantics.properties import Checked
 from oneleader.spec.environment import Forgets, forgotten
 from oneleader.spec.types import NatType
 
+TOO_MUCH = Checked("a state stands for too much", is_violation=True, in_step=True)
+"""Is looked for last. A search that finds it is of no use, but for what else it has found."""
+
 
 def definitions(e: Emission) -> str:
     """Comes before the search's own: a thread has room for what it holds."""
@@ -35,7 +38,7 @@ def expand(e: Emission) -> str:
     parts = "\n".join(source(f"partial_order/{name}.c") for name in ("follow", "look", "circles", "expand"))
     masks = f"[{kinds}][LOCAL_WORDS]"
     found = "\n".join(
-        f"    case {number}: return {is_found(e, item)};" for number, item in enumerate(e.properties) if number
+        f"    case {number}: return {is_found(e, item)};" for number, item in enumerate(e.properties[1:-1], 1)
     )
     return f"""
 {_by_process("KIND_OF", [index for index, _ in of_each])}
@@ -47,11 +50,12 @@ static const uint64_t sent_bits{masks} = {_table(e, _blocks(e, "sent_"))};
 static const uint64_t led_bits{masks} = {_table(e, _blocks(e, "led"))};
 static const uint64_t lasting_bits{masks} = {_table(e, _lasting(e))};
 
-/* It is asked about the processes from `first` to before `last`, or about nobody; a step, if it changes what is
- * `judged`. One that `is_alone` sees nothing of the others. */
+/* It is asked about the processes from `first` to before `last`, or about nobody; a step, if it changes
+ * something that it reads. It sees all that it reads (`own`) of that process, and of as many more as it has `named`; of
+ * the `others` less, and nothing if it `is_alone`. */
 static const struct sight {{
-    uint32_t in_step, is_alone, first, last;
-    uint64_t own{masks}, others{masks}, judged{masks};
+    uint32_t in_step, is_alone, named, first, last;
+    uint64_t own{masks}, others{masks};
 }} sights[] = {{{", ".join(_sight(e, item) for item in e.properties)}}};
 
 static inline int is_found(uint32_t property, const uint64_t *from, const uint64_t *rows, int64_t me)
@@ -111,11 +115,10 @@ def _sight(e: Emission, item: Checked) -> str:
     firsts = [0, *accumulate(e.model.sizes)]
     index = None if sight.about is None else e.model.kind_index[sight.about]
     first, last = (firsts[-1], firsts[-1] + 1) if index is None else firsts[index : index + 2]
-    always = [*_blocks(e, "led"), *(_blocks(e, "sent_") if messages_looked_at(e) else ())]
 
     def read(places: Places) -> list[tuple[int, dict[int, int]]]:
         return [(e.model.kind_index[kind], read_masks(e, kind, name)) for kind, name in places]
 
-    tables = [*always, *read(sight.own)], [*always, *read(sight.others)], read(sight.own)
-    numbers = f"{int(item.in_step)}, {int(sight.is_alone)}, {first}, {last}"
+    tables = read(sight.own), read(sight.others)
+    numbers = f"{int(item.in_step)}, {int(sight.is_alone)}, {sight.named}, {first}, {last}"
     return f"\n    {{{numbers}, {', '.join(_table(e, bits) for bits in tables)}}}"

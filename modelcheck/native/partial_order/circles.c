@@ -19,10 +19,10 @@ static inline void step_circled(struct graph *g, const uint64_t *rows)
 
 static inline void step_ahead(struct worker *w, const uint64_t *rows)
 {
-    if (w->ahead.doing == FOLLOWING)
-        step_followed(&w->ahead, rows);
-    else
+    if (w->ahead.is_circling)
         step_circled(&w->ahead.circled, rows);
+    else
+        step_followed(&w->ahead, rows);
 }
 
 /* For all from which moves lead to the goal, 1 + the number of the first move of one such way; else 0. */
@@ -72,9 +72,9 @@ static void circle_round(struct worker *w, uint32_t p, const uint64_t *given, ui
     struct graph *g = &w->ahead.circled;
     uint32_t back[MOST_HELD], least = 0, at = 0;
     graph_clear(g);
-    w->ahead.doing = CIRCLING;
+    w->ahead.is_circling = 1;
     graph_add(w, g, p, given);
-    w->ahead.doing = STEPPING;
+    w->ahead.is_circling = 0;
     ways_to(g, 0, back);
     for (const struct move *m = g->moves; m < g->moves + g->move_count; m++) {
         if (!back[m->to])

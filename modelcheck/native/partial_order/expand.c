@@ -34,23 +34,13 @@ static void successor(struct worker *w, const uint64_t *stored, const struct hel
     state_of(rows, state);
 }
 
-/* Where it would stand for too much, a state stands for itself alone, and has all its steps. */
-static void expand_plainly(struct worker *w, const uint64_t *stored)
-{
-    for (uint32_t property = 1; property < MODEL_PROPERTIES; property++)
-        for (uint32_t me = sights[property].first; me < sights[property].last; me++)
-            if (!sights[property].in_step && is_found(property, stored, stored, me - sights[property].first))
-                found_in_step(w, property);
-    steps_of(w, stored, 0, PROCESSES);
-}
-
 static void model_expand(struct worker *w, const uint64_t *state)
 {
     const struct graph *g = &w->ahead.followed;
     uint64_t stored[ROW_WORDS], next[MODEL_WORDS];
     unpack(state, stored);
     if (!follow_each(w, stored) || !look_for_all(w, stored)) {
-        expand_plainly(w, stored);
+        found_in_step(w, TOO_MUCH);
         return;
     }
     for (const struct held *h = g->held; h < g->held + g->held_count; h++)

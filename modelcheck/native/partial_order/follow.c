@@ -68,8 +68,10 @@ static inline void step_followed(struct ahead *a, const uint64_t *rows)
         row[i] = rows[ROW_OF(p) + i] & a->kept[ROW_OF(p) + i];
         heard |= (row[i] ^ first->row[i]) & (sent_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
     }
+    if (same_words(row, g->held[g->at].row, WORDS_OF(p)))
+        return; /* and a fault that changes nothing but what is dead may not have happened, nor been counted */
     const uint32_t to = held_number(g, row, rows + WORLD_AT, heard != 0);
-    if (LOOKS_AT_STEPS && to != g->at)
+    if (LOOKS_AT_STEPS)
         move_add(g, to, to);
 }
 
@@ -77,11 +79,11 @@ static inline void step_followed(struct ahead *a, const uint64_t *rows)
 static int failure_counts(struct worker *w)
 {
     struct ahead *a = &w->ahead;
-    if (a->doing == FOLLOWING && !w->decided[0]) {
+    if (!a->is_circling && !w->decided[0]) {
         a->shown[0] = (uint16_t)a->followed.at;
         a->shown_count = 1;
     }
-    return a->doing != CIRCLING;
+    return !a->is_circling;
 }
 
 /* Returns whether there was room for all. */
@@ -96,13 +98,11 @@ static int follow_each(struct worker *w, const uint64_t *stored)
             a->kept[ROW_OF(p) + i] |= ~sent_bits[KIND_OF(p)][i];
     }
     graph_clear(g);
-    a->doing = FOLLOWING;
     for (uint32_t p = 0; p < PROCESSES && !g->is_full; p++) {
         graph_add(w, g, p, stored);
         a->first_held[p + 1] = g->held_count;
         a->first_move[p + 1] = g->move_count;
     }
-    a->doing = STEPPING;
     return !g->is_full;
 }
 

@@ -20,8 +20,9 @@
 #include <stdint.h>
 
 #ifndef MOST_HELD
-#define MOST_HELD 2048
+#define MOST_HELD 4096
 #endif
+#define TOO_MUCH (MODEL_PROPERTIES - 1) /* is found where a state stands for that, and ends the search */
 #define MOST_MOVES (8 * MOST_HELD)
 #define HELD_SLOTS (2 * MOST_HELD)
 #define CIRCLES_KNOWN ((1 << 20) / sizeof(struct circle) + 1)
@@ -57,7 +58,7 @@ struct way {
 };
 
 struct ahead {
-    enum { STEPPING, FOLLOWING, CIRCLING } doing;
+    int is_circling;
     uint32_t first_held[PROCESSES + 1], first_move[PROCESSES + 1];
     uint64_t kept[ROW_WORDS];  /* all bits but those of dead messages */
     uint64_t varies[ROW_WORDS]; /* the bits that silent steps change */

@@ -1,7 +1,7 @@
 /* Asks the properties of all that a stored state stands for, once each process has been followed. */
 
 #ifndef MOST_VIEWS
-#define MOST_VIEWS 16384 /* combinations of which a property is asked about one process and one step */
+#define MOST_VIEWS 65536 /* combinations of which a property is asked at a time */
 #endif
 
 /* Moves of one process, no two of which look the same to a property. Who stays as it is moves from there to there. */
@@ -90,7 +90,7 @@ static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, ui
     const struct move *first = NULL, *last = NULL; /* that are judged */
     for (const struct move *m = g->moves; s->in_step && m < g->moves + g->move_count; m++) {
         const uint32_t p = g->held[m->from].process;
-        if (look_alike(a, p, m->from, m->to, s->judged[KIND_OF(p)]))
+        if (look_alike(a, p, m->from, m->to, s->own[KIND_OF(p)]))
             continue;
         first = first ? first : m;
         last = m;
@@ -123,41 +123,77 @@ static int is_found_alone(struct ahead *a, uint32_t property, uint64_t *from, ui
     return 0;
 }
 
+/* The views of each process: as one of the others, and as one of whom a property sees all that it reads. */
+struct views_of_all {
+    struct views of[2][PROCESSES];
+};
+
+/* Looks for a property about `me`, with `one` and `other` as the processes that it names. Returns whether that was not
+ * too much. */
+static inline int look_at(struct worker *w, uint32_t property, const struct views_of_all *all, uint32_t actor,
+                          uint32_t me, uint32_t one, uint32_t other, int *is_wanted, uint64_t *from, uint64_t *rows)
+{
+    struct views views[PROCESSES];
+    uint32_t some[PROCESSES], count = 0;
+    uint64_t combinations = 1;
+    for (uint32_t p = 0; p < PROCESSES; p++) {
+        views[count] = all->of[p == me || p == one || p == other][p];
+        if ((combinations *= views[count].count) > MOST_VIEWS)
+            return 0;
+        some[count] = p;
+        count += p == actor || views[count].count > 1;
+    }
+    if (*is_wanted && is_found_in_some(&w->ahead, property, me - sights[property].first, some, views, count, from, rows)) {
+        found_in_step(w, property);
+        *is_wanted = 0;
+    }
+    return 1;
+}
+
+/* As look_at, about each process and with all that may be named: of most, there is no more to see then. */
+static inline int look_at_each(struct worker *w, uint32_t property, const struct views_of_all *all, uint32_t actor,
+                               int *is_wanted, uint64_t *from, uint64_t *rows)
+{
+    const struct sight *s = &sights[property];
+    for (uint32_t me = s->first; me < s->last; me++) {
+        uint32_t more[PROCESSES + 2], count = 0;
+        for (uint32_t p = 0; s->named && p < PROCESSES; p++)
+            if (p != me && all->of[1][p].count > all->of[0][p].count)
+                more[count++] = p;
+        while (count < s->named || !count)
+            more[count++] = PROCESSES;
+        for (uint32_t i = 0; i < count; i++)
+            for (uint32_t j = s->named < 2 ? i : i + 1; j < (s->named < 2 ? i + 1 : count); j++)
+                if (!look_at(w, property, all, actor, me, more[i], more[j], is_wanted, from, rows))
+                    return 0;
+    }
+    return 1;
+}
+
 /* Looks for a property in all that the stored state stands for. Returns whether that was not too much. */
 static int look_for(struct worker *w, uint32_t property, uint64_t *from, uint64_t *rows)
 {
     struct ahead *a = &w->ahead;
     const struct sight *s = &sights[property];
-    struct views resting[2][PROCESSES], moving[2][PROCESSES]; /* as one of the others, and as who it is about */
+    struct views_of_all all;
     struct move *room = a->views;
-    for (uint32_t p = 0; p < PROCESSES; p++)
-        for (int own = 0; own <= (s->first <= p && p < s->last); own++) {
-            const uint64_t *seen = own ? s->own[KIND_OF(p)] : s->others[KIND_OF(p)];
-            room += (resting[own][p] = views_at_rest(a, p, seen, room)).count;
-            if (s->in_step)
-                room += (moving[own][p] = views_moving(a, p, seen, s->judged[KIND_OF(p)], room)).count;
-        }
     int is_wanted = !w->decided[property];
-    for (uint32_t me = s->first; me < s->last; me++)
-        for (uint32_t actor = 0; actor < (s->in_step ? PROCESSES : 1); actor++) {
-            if (s->in_step && !moving[actor == me][actor].count)
-                continue;
-            struct views views[PROCESSES];
-            uint32_t some[PROCESSES], count = 0;
-            uint64_t combinations = 1;
-            for (uint32_t p = 0; p < PROCESSES; p++) {
-                const int acts = s->in_step && p == actor;
-                views[count] = acts ? moving[p == me][p] : resting[p == me][p];
-                if ((combinations *= views[count].count) > MOST_VIEWS)
-                    return 0;
-                some[count] = p;
-                count += acts || views[count].count > 1;
-            }
-            if (is_wanted && is_found_in_some(a, property, me - s->first, some, views, count, from, rows)) {
-                found_in_step(w, property);
-                is_wanted = 0;
-            }
-        }
+    for (uint32_t p = 0; p < PROCESSES; p++) {
+        room += (all.of[0][p] = views_at_rest(a, p, s->others[KIND_OF(p)], room)).count;
+        room += (all.of[1][p] = views_at_rest(a, p, s->own[KIND_OF(p)], room)).count;
+    }
+    if (!s->in_step)
+        return look_at_each(w, property, &all, PROCESSES, &is_wanted, from, rows);
+    for (uint32_t p = 0; p < PROCESSES; p++) {
+        const struct views as_other = all.of[0][p], as_own = all.of[1][p];
+        const uint64_t *const own = s->own[KIND_OF(p)];
+        all.of[0][p] = views_moving(a, p, s->others[KIND_OF(p)], own, room);
+        all.of[1][p] = views_moving(a, p, own, own, room + all.of[0][p].count);
+        if (all.of[0][p].count && !look_at_each(w, property, &all, p, &is_wanted, from, rows))
+            return 0;
+        all.of[0][p] = as_other;
+        all.of[1][p] = as_own;
+    }
     return 1;
 }
 
@@ -180,11 +216,11 @@ static double states_at_rest(struct ahead *a)
 }
 
 /* Returns whether it was not too much. That must not hang on what has been found before, which not all searches tell
- * their threads: they would come to other states. */
+ * their threads: they would end otherwise. */
 static int look_for_all(struct worker *w, const uint64_t *stored)
 {
     const int are_few = states_at_rest(&w->ahead) <= MOST_VIEWS;
-    for (uint32_t property = 1; property < MODEL_PROPERTIES; property++) {
+    for (uint32_t property = 1; property < TOO_MUCH; property++) {
         uint64_t from[ROW_WORDS], rows[ROW_WORDS];
         if (w->decided[property] && (sights[property].is_alone || (are_few && !sights[property].in_step)))
             continue;

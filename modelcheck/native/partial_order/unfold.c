@@ -15,8 +15,8 @@ static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t 
     const struct graph *g = &w->ahead.followed;
     uint64_t stored[ROW_WORDS], rows[ROW_WORDS], found[MODEL_WORDS];
     unpack(state, stored);
-    const int is_whole = follow_each(w, stored) && look_for_all(w, stored);
-    for (uint32_t i = 0; is_whole && i < g->held_count; i++) {
+    follow_each(w, stored);
+    for (uint32_t i = 0; i < g->held_count; i++) {
         if (!g->held[i].is_heard)
             continue;
         successor(w, stored, &g->held[i], found, NULL);
@@ -27,8 +27,6 @@ static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t 
             return;
         }
     }
-    unpack(next, rows); /* it was expanded plainly */
-    way_add(way, rows);
 }
 
 /* Writes the canonical states of a run, one step from each to the next or none, through so many stored states to where

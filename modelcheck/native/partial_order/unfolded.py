@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.native.behaviour import concrete, without_loops
 from oneleader.modelcheck.native.engine import Explorer, Words
+from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.search.outcome import Hit
 from oneleader.modelcheck.semantics.properties import checked
 from oneleader.modelcheck.traces.trace import Trace
@@ -14,7 +15,7 @@ from oneleader.modelcheck.traces.trace import Trace
 
 def as_asked(explorer: Explorer, hit: Hit) -> Hit:
     """A hit of such a search, which finds all as if in a step, as one of the property that was asked."""
-    asked = checked(explorer.model)[explorer.emitted.checked.index(hit.checked)]
+    asked = (*checked(explorer.model), TOO_MUCH)[explorer.emitted.checked.index(hit.checked)]
     return replace(hit, checked=asked, is_shortest=False)
 
 

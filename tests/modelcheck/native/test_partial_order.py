@@ -11,7 +11,7 @@ from oneleader.spec.protocol import Fault, FaultKind
 from tests.compiler import needs_compiler
 from tests.modelcheck.native import models
 from tests.properties.test_engines import everything, explorer
-from tests.properties.test_partial_order import hold_against
+from tests.properties.test_partial_order import hold_against, reduced_explorer
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -55,6 +55,9 @@ define is_at(n: int 0..3) at node: count == n
 
 reachable all_differ: exists a, b, c in node: a.count == 1 and b.count == 2 and c.count == 3
 reachable by_a_definition: count == 2 and exists n in node: n != self and n.is_at(3)
+reachable all_are: forall n in node: n.count == 3
+safety no_pair: forall a, b in node: a == b or a.count + b.count < 6
+safety not_before: (forall n in node: n.count > 1) implies exists n in node: n.count < 3
 safety alone: not (told and count == 3)
 step of_who_moves: not (told and count == 2 and next(count) == 3)
 step of_who_rests: not (told and count == 1 and next(count) == 1 and next(told))
@@ -69,17 +72,12 @@ reachable answered: count == 0 and exists answer() from a to b: a == self
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("more", "cramped"),
-    [("", ""), ("", "#define MOST_HELD 12\n"), ("", "#define MOST_VIEWS 8\n"), (LOOKING, "")],
-    ids=["roomy", "few held", "few views", "looking at messages"],
-)
-def test_it_finds_what_shows_in_no_stored_state(more: str, cramped: str) -> None:
+@pytest.mark.parametrize("more", ["", LOOKING], ids=["processes", "messages"])
+def test_it_finds_what_shows_in_no_stored_state(more: str) -> None:
     model = models.model(COUNTING + more, (3,))
     full = everything(explorer(model))
     assert {one.name for one in model.protocol.properties} - {hit.checked.name for hit in full.hits} == {"never"}
-    stored = hold_against(model, full, ALL, cramped)
-    assert stored < full.states / (1 if cramped else 10)
+    assert hold_against(model, full, ALL) < full.states / 10
 
 
 PARTING = """
@@ -122,7 +120,30 @@ def test_ways_that_part_are_no_circle() -> None:
     model = models.model(PARTING, (1, 1))
     full = everything(explorer(model))
     assert [hit.checked.name for hit in full.hits] == ["failure"]
-    hold_against(model, full, ALL, "")
+    hold_against(model, full, ALL)
+
+
+RESTARTING = """
+protocol restarting
+
+faults: restart up to 1
+
+process node:
+    durable count: int 0..2 = 0
+
+message hello()
+
+on start:
+    broadcast hello()
+
+action tick if count < 2:
+    count := count + 1
+"""
+
+
+def test_a_fault_that_only_sends_what_is_dead_is_not_counted() -> None:
+    """To the reference, which has the messages still, it is no step."""
+    assert everything(reduced_explorer(models.model(RESTARTING, (2,)))).states == 1
 
 
 def test_it_is_not_for_steps_that_take_others_away() -> None:

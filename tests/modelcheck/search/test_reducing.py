@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETR
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice
 from oneleader.modelcheck.search.outcome import Limits, Status
-from oneleader.modelcheck.search.reducing import ReducingSearch
+from oneleader.modelcheck.search.reducing import GIVEN_UP, ReducingSearch
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler
@@ -69,4 +69,38 @@ def test_where_that_is_cut_short_the_known_run_is_shown(status: Status, monkeypa
     assert found.answer is Answer.VIOLATED and is_behaviour(found.trace)
     assert found.reason.endswith(f"violated after {len(found.trace)} steps; a shorter run may exist")
     assert [one.length for one in found.properties if one.result is Result.VIOLATED] == [None]
-    assert found.is_interrupted == (status is Status.CANCELLED)
+    assert found.outcome.status is status and not found.has_shortest_run
+
+
+COUNTERS = """
+protocol counters
+
+process node ordered:
+    count: int 0..45 = 0
+
+action tick if count < 45:
+    count := count + 1
+
+safety near: forall a, b in node: a.count - b.count <= 45
+safety low: forall a, b, c in node: a.count + b.count + c.count <= 135
+reachable apart: exists a, b, c in node: a.count + b.count + c.count == 100
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "states", "remarks"), [("near", 1, ()), ("low", 46**3, (GIVEN_UP,))])
+def test_it_is_given_up_where_a_state_stands_for_too_much(name: str, states: int, remarks: tuple[str, ...]) -> None:
+    found = explore(replace(models.model(COUNTERS, (3,)), only=frozenset({name})), EARLY)
+    assert (found.answer, found.outcome.states, found.remarks) == (Answer.HOLDS, states, remarks)
+
+
+@pytest.mark.slow
+def test_what_is_witnessed_is_not_asked_again() -> None:
+    model = replace(models.model(COUNTERS.replace("== 100", "== 1"), (3,)), only=frozenset({"apart"}))
+    found = explore(model, EARLY)
+    assert (found.outcome.states, [hit.length for hit in found.outcome.witnesses]) == (1, [1])
+
+
+@pytest.mark.slow
+def test_nothing_is_said_to_go_on_from_a_file_of_its_own(tmp_path) -> None:
+    assert explore(WRONG, replace(EARLY, kept=tmp_path)).remarks == ()
