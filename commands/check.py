@@ -95,7 +95,6 @@ def _checked(
     for one in checks:
         try:
             with problems_told(), progress_line(request.progress) as told:
-                told("compiling the model")
                 verdict = kept_check(protocol, one, options, _watching(told), remarked=remarked)
                 if not _interrupted(verdict):
                     verdict = with_what_stops_it(protocol, one, verdict, replace(once, spread=None))
