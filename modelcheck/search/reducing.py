@@ -13,12 +13,11 @@ from typing import Self
 from oneleader.modelcheck.native.kept import WENT_ON
 from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Status, Watch
-from oneleader.modelcheck.traces.shortened import shortened
+from oneleader.modelcheck.traces.shortened import SHORTENING_SECONDS, shortened
 from oneleader.modelcheck.traces.trace import Trace
 
 Search = Callable[[Limits], AbstractContextManager[Running]]
 
-SHORTENING_SECONDS = 5.0
 GIVEN_UP = f"partial order reduction was given up: {TOO_MUCH.name}"
 
 

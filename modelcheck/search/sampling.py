@@ -17,13 +17,11 @@ from oneleader.modelcheck.native.walking import walk, walker
 from oneleader.modelcheck.search.engines import Choice, Engine, NoEngine, Wanted, symmetry_of
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Status, Watch
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.traces.shortened import shortened
+from oneleader.modelcheck.traces.shortened import SHORTENING_SECONDS, shortened
 from oneleader.modelcheck.traces.trace import Trace
 
 ANALYSIS_SECONDS = 10.0
 """For finding reductions, twice as long as they may take."""
-SHORTENING_SECONDS = 5.0
-"""For leaving out steps; then as much again for a search for a shorter run."""
 
 
 @dataclass(frozen=True)

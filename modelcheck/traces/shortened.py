@@ -11,6 +11,9 @@ from oneleader.modelcheck.semantics.properties import FAILURE, Checked, found_in
 from oneleader.modelcheck.semantics.reference import offers
 from oneleader.modelcheck.traces.trace import Trace
 
+SHORTENING_SECONDS = 5.0
+"""For leaving out steps of a run that was not found by a search for the shortest."""
+
 
 def shows(model: Model, item: Checked, state: State, successor: Successor) -> bool:
     """Whether a step violates (or witnesses) a property, or leads to where it is."""

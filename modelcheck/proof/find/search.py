@@ -333,20 +333,24 @@ def _given(setting: Setting) -> list[Claim]:
     return [*([history] if history is not None else []), *own, *standard]
 
 
-Bare = Candidate | tuple[str, Expression | None]
+Bare = Candidate | tuple[str, Expression | None, str | None]
 
 
 def _bare(clauses: Sequence[Candidate | Claim]) -> tuple[Bare, ...]:
     """Claims are made for one setting, in one process; what they are made from."""
-    return tuple((one.name, one.expression) if isinstance(one, Claim) else one for one in clauses)
+    return tuple((one.name, one.expression, one.about) if isinstance(one, Claim) else one for one in clauses)
 
 
 def _made(setting: Setting, clauses: tuple[Bare, ...]) -> tuple[Candidate | Claim, ...]:
     known = {claim.name: claim for claim in _given(setting)}
-    return tuple(
-        one if isinstance(one, Candidate) else known.get(one[0]) or of_expression(setting, *one, None)  # type: ignore[arg-type]
-        for one in clauses
-    )
+
+    def claim(name: str, expression: Expression | None, about: str | None) -> Claim:
+        if name in known:
+            return known[name]
+        assert expression is not None, "only what is given is said in words alone"
+        return of_expression(setting, name, expression, about)
+
+    return tuple(one if isinstance(one, Candidate) else claim(*one) for one in clauses)
 
 
 def _needed_at(

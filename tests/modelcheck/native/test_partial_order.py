@@ -58,6 +58,7 @@ reachable by_a_definition: count == 2 and exists n in node: n != self and n.is_a
 reachable all_are: forall n in node: n.count == 3
 safety no_pair: forall a, b in node: a == b or a.count + b.count < 6
 safety not_before: (forall n in node: n.count > 1) implies exists n in node: n.count < 3
+safety not_all: (forall n in node: n.count == 3) implies size(node) > 3
 safety alone: not (told and count == 3)
 step of_who_moves: not (told and count == 2 and next(count) == 3)
 step of_who_rests: not (told and count == 1 and next(count) == 1 and next(told))

@@ -102,5 +102,17 @@ def test_what_is_witnessed_is_not_asked_again() -> None:
 
 
 @pytest.mark.slow
+def test_it_is_tried_again_without_what_it_has_witnessed_itself() -> None:
+    """Two who count are not too much for the property; three are."""
+    text = COUNTERS.replace("= 0\n", "= 0\n    counts: bool = false\n").replace(
+        "if count < 45", "if counts and count < 45"
+    )
+    text += "action begin if not counts: counts := true\nleader if counts with token 0\n"
+    model = replace(models.model(text.replace("== 100", "== 80"), (3,)), only=frozenset({"apart"}))
+    found = explore(model, Options(choice=Choice(reduced_after=1)))
+    assert (found.outcome.states, len(found.outcome.witnesses), found.remarks) == (2**3, 1, ())
+
+
+@pytest.mark.slow
 def test_nothing_is_said_to_go_on_from_a_file_of_its_own(tmp_path) -> None:
     assert explore(WRONG, replace(EARLY, kept=tmp_path)).remarks == ()
