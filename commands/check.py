@@ -74,6 +74,8 @@ def run(request: CheckOptions) -> None:
     if _seconds(request.beyond) and request.sample:
         fail("--for goes on where all holds, which --sample cannot say: leave one of them out")
     remarked = remarks()
+    if request.memory is not None and not request.memory[-1].isalpha() and options.limits.memory_bytes < 2**20:
+        remarked(f"--memory: without a unit, these are bytes; expected as in {request.memory}M")
     with (
         resumed(request.resume, "check", protocol.source.sha256) as kept,
         spread_of(request, options.limits.threads, remarked) as spread,

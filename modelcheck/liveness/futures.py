@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -26,23 +27,34 @@ from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKi
 Future = Found | FoundLed | Late | Stayed
 
 
+@dataclass(frozen=True)
+class Keeping:
+    """The folder of `--resume`, and who is told where that has not got all."""
+
+    folder: Path
+    remarked: Callable[[str], None]
+
+
 def futures(
-    model: Model, limits: Limits, reductions: frozenset[str], *, native: bool, folder: Path | None = None
+    model: Model, limits: Limits, reductions: frozenset[str], *, native: bool, keeping: Keeping | None = None
 ) -> Iterator[Future]:
     """Each property about the future that is looked for, in the order of the spec; none after one that is violated, or
     after an interruption. One that is not decided goes on from its file in the folder, if there is one."""
     for claim in model.protocol.properties:
         if claim.kind in CHECKED_BY_EXPLORATION or (model.only is not None and claim.name not in model.only):
             continue
+        failures: list[str] = []
         try:
             about = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
-            tape = None if folder is None else folder / (digest(about)[:32] + SUFFIX)
-            with taped(tape, limits.seconds):
+            tape = None if keeping is None else keeping.folder / (digest(about)[:32] + SUFFIX)
+            with taped(tape, limits.seconds, failures.append):
                 found = kept(about, partial(_found, model, claim, limits, reductions, native=native), _is_decided)
             if tape is not None and found.stopped is None:
                 tape.unlink(missing_ok=True)
         except KeyboardInterrupt:  # wherever it was: what was explored before is still told
             found = _interrupted(claim)
+        if keeping is not None and failures and found.stopped is not None:
+            keeping.remarked(f"{claim.name}: its last steps could not be kept in {keeping.folder}: {failures[0]}")
         yield found
         if found.is_violated or found.stopped is Status.CANCELLED:
             return

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
-from ctypes import c_char_p, c_double, c_uint64, c_void_p
+from ctypes import c_char_p, c_double, c_int, c_uint64, c_void_p
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -21,6 +21,7 @@ class _Tape:
     path: Path
     seconds: float
     closing: ExitStack
+    failed: Callable[[str], None]
     handle: c_void_p | None = None
 
 
@@ -28,11 +29,11 @@ _tape: ContextVar[_Tape | None] = ContextVar("_tape", default=None)
 
 
 @contextmanager
-def taped(path: Path | None, seconds: float) -> Iterator[None]:
+def taped(path: Path | None, seconds: float, failed: Callable[[str], None]) -> Iterator[None]:
     """The graphs that are made within this are of one question. So many seconds (0: no limit) count from where the
-    file ends."""
+    file ends. `failed` is told why, where the file has not got all."""
     with ExitStack() as closing:
-        closing.callback(_tape.reset, _tape.set(None if path is None else _Tape(path, seconds, closing)))
+        closing.callback(_tape.reset, _tape.set(None if path is None else _Tape(path, seconds, closing, failed)))
         yield
 
 
@@ -43,16 +44,21 @@ def seconds_left(seconds: float, spent: float) -> float:
 
 
 def attach(explorer: Explorer, graph: c_void_p) -> None:
-    """Has a new graph use the tape, if there is one and it can be opened."""
+    """Has a new graph use the tape, if there is one."""
     tape, library = _tape.get(), explorer.core
     if tape is None:
         return
     library.tape_open.argtypes, library.tape_open.restype = [c_char_p, c_double], c_void_p
-    library.tape_close.argtypes, library.tape_close.restype = [c_void_p], None
+    library.tape_close.argtypes, library.tape_close.restype = [c_void_p], c_int
     library.graph_taped.argtypes, library.graph_taped.restype = [c_void_p, c_void_p, c_uint64], None
     if tape.handle is None:
         tape.handle = c_void_p(library.tape_open(os.fsencode(tape.path), tape.seconds))
         if tape.handle.value is not None:
-            tape.closing.callback(library.tape_close, tape.handle)
+            tape.closing.callback(_close, explorer, tape)
     model = int.from_bytes(hashlib.sha256(explorer.emitted.text.encode()).digest()[:8])
     library.graph_taped(graph, tape.handle, model)
+
+
+def _close(explorer: Explorer, tape: _Tape) -> None:
+    if error := explorer.core.tape_close(tape.handle):
+        tape.failed(os.strerror(error))

@@ -250,7 +250,7 @@ static void steps_written(const struct graph *g, const uint64_t *state)
 {
     const struct search *s = g->lister;
     if (s->listed_count > MOST_TAPED || too_large) {
-        tape_fails(g->tape);
+        tape_fails(g->tape, EOVERFLOW);
         return;
     }
     const struct entry e = {steps_sum(g, state), s->workers[0]->bounds, (uint32_t)s->listed_count, g->cut_count};

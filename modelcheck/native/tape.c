@@ -3,11 +3,13 @@
  * One thread builds the graphs, and the same way each time. So whoever asks the question again reads the steps instead of
  * making them, whatever is being done with them, until the tape ends. An entry is believed only if its sum fits
  * all that it says, and the state and the model that it is of; the tape is cut off before one that does not. */
+#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
 struct tape {
     FILE *file; /* null once it has failed */
+    int error;  /* why: an errno */
     int is_read, has_been_read;
     off_t good;     /* where the entries that were believed end */
     double seconds; /* that may be taken from its end on; 0: no limit */
@@ -24,29 +26,31 @@ struct entry {
 API struct tape *tape_open(const char *path, double seconds)
 {
     struct tape *t = calloc(1, sizeof *t);
-    if (t && !(t->file = fopen(path, "a+b"))) {
-        free(t);
+    if (!t)
         return NULL;
-    }
-    if (t) {
+    t->seconds = seconds;
+    t->file = fopen(path, "a+b");
+    t->is_read = t->file != NULL;
+    if (t->is_read)
         rewind(t->file);
-        t->is_read = 1;
-        t->seconds = seconds;
-    }
+    else
+        t->error = errno;
     return t;
 }
 
-static void tape_fails(struct tape *t)
+static void tape_fails(struct tape *t, int error)
 {
+    t->error = error;
     fclose(t->file);
     t->file = NULL;
 }
 
-API void tape_close(struct tape *t)
+/* Returns an errno where the file lacks something, or 0. */
+API int tape_close(struct tape *t)
 {
-    if (t->file)
-        fclose(t->file);
+    const int error = t->file && fclose(t->file) ? errno : t->error;
     free(t);
+    return error;
 }
 
 static inline int tape_get(struct tape *t, void *to, size_t size, size_t count)
@@ -58,7 +62,7 @@ static inline int tape_get(struct tape *t, void *to, size_t size, size_t count)
 static inline void tape_put(struct tape *t, const void *from, size_t size, size_t count)
 {
     if (t->file && fwrite(from, size, count, t->file) != count)
-        tape_fails(t);
+        tape_fails(t, errno);
 }
 
 /* From now on it is written. */
@@ -68,5 +72,5 @@ static void tape_ends(struct tape *t)
     t->has_been_read = t->good > 0;
     t->ended = now();
     if (ftruncate(fileno(t->file), t->good) || fseeko(t->file, 0, SEEK_END))
-        tape_fails(t);
+        tape_fails(t, errno);
 }

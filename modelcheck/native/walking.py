@@ -103,12 +103,12 @@ def walk(
             library.walks_way(running, states)
         way = without_loops([tuple(states[i * width : (i + 1) * width]) for i in range(now.length)])
         hits = [
-            Hit(checked, 0, None)
+            Hit(checked, 0, None, is_shortest=False)
             for number, checked in enumerate(emitted.checked)
             if not checked.is_violation and library.walks_witnessed(running, number)
         ]
         if way:
-            hits.append(Hit(emitted.checked[now.property], len(way) - 1 + now.in_step, way[-1]))
+            hits.append(Hit(emitted.checked[now.property], len(way) - 1 + now.in_step, way[-1], is_shortest=False))
         outcome = Outcome(
             status,
             now.states,

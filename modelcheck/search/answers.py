@@ -34,7 +34,7 @@ def exploration_answer(
         if trace is None:
             reason = reason if hit.is_shortest else f"{hit.checked.name}: violated"
             reason += "; its trace was not found again within the limits"
-        elif not hit.is_shortest or (outcome.sampled is not None and not outcome.sampled.is_shortest):
+        elif not hit.is_shortest:
             reason += "; a shorter run may exist"
         return Answer.VIOLATED, reason
     if apart:
@@ -79,8 +79,6 @@ def results_of(model: Model, outcome: Outcome, apart: bool, liveness: tuple[Futu
         else:
             result = Result.HOLDS if item.is_violation else Result.NOT_WITNESSED
         length = hit.length if hit is not None and hit.is_shortest else None
-        if outcome.sampled is not None and not (item.is_violation and outcome.sampled.is_shortest):
-            length = None
         yield PropertyResult(item.name, kind, item.text, result, length, _stated_without(item.declared))
     asked = model.only is None or QUORUMS_INTERSECT in model.only
     if asked and any(True for _ in quorum_definitions(model)):

@@ -12,7 +12,7 @@ from oneleader.modelcheck.analysis.dead_messages import looks_at_network
 from oneleader.modelcheck.analysis.number_bounds import caps
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.liveness import late_model
-from oneleader.modelcheck.liveness.futures import Future, futures
+from oneleader.modelcheck.liveness.futures import Future, Keeping, futures
 from oneleader.modelcheck.parts.search import Spread
 from oneleader.modelcheck.resuming.pieces import kept
 from oneleader.modelcheck.search.alarm import unhurried
@@ -251,9 +251,11 @@ def explore(
         trace = replace(trace, violation=_violation(trace, hit.checked))
     answer, reason = exploration_answer(model, outcome, hit, trace, apart is not None)
     liveness: tuple[Future, ...] = ()
+    of_futures: list[str] = []
     if answer is Answer.HOLDS:
         native = options.choice.engine is not Wanted.PYTHON
-        liveness = tuple(futures(model, limits, options.choice.reductions, native=native, folder=options.kept))
+        keeping = None if options.kept is None else Keeping(options.kept, of_futures.append)
+        liveness = tuple(futures(model, limits, options.choice.reductions, native=native, keeping=keeping))
         answer, reason = with_futures(liveness, answer, reason, options.spread is not None)
         trace = next((found.trace for found in liveness if found.is_violated), None)
     return Exploration(
@@ -268,7 +270,7 @@ def explore(
         reason,
         tuple(results_of(model, outcome, apart is not None, liveness)),
         trace,
-        (*engine.remarks, *remarks, *_quorum_remark(model, apart), *_invariant_remark(model, hit)),
+        (*engine.remarks, *remarks, *of_futures, *_quorum_remark(model, apart), *_invariant_remark(model, hit)),
         liveness,
     )
 

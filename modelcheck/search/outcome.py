@@ -61,11 +61,10 @@ class Hit:
 
 @dataclass(frozen=True)
 class Sampled:
-    """Of random walks instead of a search. `is_shortest` says that no run of what they found is shorter."""
+    """Of random walks instead of a search."""
 
     seed: int
     walks: int
-    is_shortest: bool = False
 
 
 @dataclass(frozen=True)

@@ -99,17 +99,18 @@ class ReducingSearch:
 
     def _shortest(self, found: Outcome, watch: Watch | None) -> Outcome:
         """What the plain search says, if it gets as far; else the run that is known, with what it can do without left
-        out."""
+        out. What has ended the search for that run, a limit or Ctrl-C, is not put to the test of a larger one."""
         hit = found.violations[0]
-        trace = self._trace(hit)
+        if (trace := self._trace(hit)) is None:
+            self._traces[hit] = None
+            return found
         plain = self._plainly(watch)
         for shortest in plain.violations[:1]:
             self._traces[shortest] = self._trace(shortest)
-            if trace is None or self._traces[shortest] is not None:
+            if self._traces[shortest] is not None:
                 return plain
-        if trace is not None:
-            trace = shortened(trace, hit.checked, SHORTENING_SECONDS)
-            hit = replace(hit, length=len(trace))
+        trace = shortened(trace, hit.checked, SHORTENING_SECONDS)
+        hit = replace(hit, length=len(trace))
         self._traces[hit] = trace
         status = Status.VIOLATION if plain.status is Status.EXHAUSTED else plain.status
         return replace(found, status=status, hits=(*found.witnesses, hit))

@@ -71,27 +71,20 @@ class _Walks:
         if hit is None:
             return found.outcome
         trace = shortened(concrete(self._explorer, found.way, hit), hit.checked, SHORTENING_SECONDS)
-        hit, self._trace, is_shortest = self._shortest(replace(hit, length=len(trace)), trace, watch)
-        sampled = found.outcome.sampled
-        assert sampled is not None
-        return replace(
-            found.outcome,
-            hits=(*found.outcome.witnesses, hit),
-            sampled=replace(sampled, is_shortest=is_shortest),
-        )
+        hit, self._trace = self._shortest(replace(hit, length=len(trace)), trace, watch)
+        return replace(found.outcome, hits=(*found.outcome.witnesses, hit))
 
     def trace(self, hit: Hit) -> Trace | None:
         return self._trace
 
-    def _shortest(self, hit: Hit, trace: Trace, watch: Watch | None) -> tuple[Hit, Trace, bool]:
-        """Searches all states that fewer steps lead to, as far as there is time; and says whether there was."""
+    def _shortest(self, hit: Hit, trace: Trace, watch: Watch | None) -> tuple[Hit, Trace]:
+        """Searches all states that fewer steps lead to, as far as there is time."""
         if len(trace) == 0:
-            return hit, trace, True
+            return replace(hit, is_shortest=True), trace
         limits = replace(self._limits, seconds=SHORTENING_SECONDS, max_depth=len(trace) - 1)
         with NativeSearch(self._explorer, limits) as search:
             outcome = search.run(watch)
-            whole = outcome.status in (Status.EXHAUSTED, Status.VIOLATION, Status.DEPTH)
-            for shorter in outcome.violations:
-                if shorter.length < len(trace) and (way := search.trace(shorter)) is not None:
-                    return shorter, concrete(self._explorer, way, shorter), whole
-        return hit, trace, whole
+            for shorter in outcome.violations[:1]:
+                if (way := search.trace(shorter)) is not None:
+                    return shorter, concrete(self._explorer, way, shorter)
+        return replace(hit, is_shortest=outcome.status in (Status.EXHAUSTED, Status.DEPTH)), trace

@@ -357,7 +357,7 @@ def _exploration(exploration: Exploration) -> ExplorationPart:
 
 
 def _search(outcome: Outcome) -> Search:
-    sampled = outcome.sampled
+    sampled, is_shortest = outcome.sampled, any(hit.is_shortest for hit in outcome.violations)
     return Search(
         status=outcome.status.name.lower(),
         states=outcome.states,
@@ -367,7 +367,7 @@ def _search(outcome: Outcome) -> Search:
         bounds_reached=sorted(outcome.reached),
         seconds=outcome.seconds,
         bytes=outcome.bytes,
-        sampled=UNSET if sampled is None else SampledPart(sampled.seed, sampled.walks, sampled.is_shortest),
+        sampled=UNSET if sampled is None else SampledPart(sampled.seed, sampled.walks, is_shortest),
         reduced_after=UNSET if outcome.reduced_after is None else outcome.reduced_after,
         chance_of_omission=UNSET if outcome.omission is None else outcome.omission,
     )

@@ -280,6 +280,12 @@ def test_limits_give_no_bare_ok(limit: tuple[str, str], reason: str) -> None:
     assert "not decided" in done.stdout
 
 
+@pytest.mark.parametrize(("amount", "is_doubted"), [("500", True), ("500K", False), ("500000000", False)])
+def test_a_little_memory_without_a_unit_is_doubted(amount: str, is_doubted: bool) -> None:
+    done = run(RAFT, "--within", "2 nodes, term <= 1", "--engine", "python", "--depth", "1", "--memory", amount)
+    assert ("these are bytes; expected as in 500M" in done.stderr) == is_doubted
+
+
 # Interruptions --------------------------------------------------------------------------------------------------------
 
 

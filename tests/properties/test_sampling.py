@@ -42,7 +42,7 @@ def test_walks_find_nothing_that_a_search_does_not(found: Explored) -> None:
         assert is_behaviour(shown.trace)
         assert shown.outcome is not None
         assert shown.outcome.sampled is not None
-        assert shown.outcome.sampled.is_shortest
+        assert shown.has_shortest_run
         assert len(shown.trace) == min(violated)
     else:
         assert shown.answer is not Answer.HOLDS

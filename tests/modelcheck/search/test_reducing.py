@@ -72,6 +72,14 @@ def test_where_that_is_cut_short_the_known_run_is_shown(status: Status, monkeypa
     assert found.outcome.status is status and not found.has_shortest_run
 
 
+def test_ctrl_c_in_the_search_for_the_known_run_begins_no_larger_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    asked = []
+    monkeypatch.setattr(ReducingSearch, "_trace", lambda _, hit: asked.append(hit))
+    found = explore(WRONG, EARLY)
+    assert found.reason == "failure: violated; its trace was not found again within the limits"
+    assert len(asked) == 1 and found.outcome.reduced_after is not None
+
+
 COUNTERS = """
 protocol counters
 
