@@ -58,6 +58,15 @@ def verdict(name: str, check: str, engine: Wanted = Wanted.AUTO) -> Verdict:
     return run_check(protocol, wanted, Options(Limits(threads=2), Choice(engine)))
 
 
+@pytest.mark.slow
+def test_a_leader_of_etcd_takes_no_key_that_waits() -> None:
+    """It has asked twice, and is given a second key once the first is gone: that takes a third revision."""
+    protocol, _ = load(PROTOCOLS / "etcd_election.elect")
+    row = check_from("2 clients, 1 server, revision <= 3, channel <= 1", protocol, "row")
+    options = Options(Limits(threads=2), only=frozenset({"who_waits_does_not_lead"}))
+    assert run_check(protocol, row, options).answer is Answer.HOLDS
+
+
 def test_there_are_protocols() -> None:
     assert {"lock_service", "prevote", "raft", "ring"} <= set(names())
 
