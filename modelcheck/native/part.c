@@ -29,7 +29,7 @@ struct bucket {
     uint64_t logged, waits; /* states in them */
     struct table table;
     int on_disk;
-    uint64_t tail_count, tail[BUFFERED * MODEL_WORDS]; /* the end of the log, not yet written */
+    uint64_t tail_count, *tail; /* the end of the log, not yet written */
 };
 
 struct outbox {
@@ -55,6 +55,7 @@ struct part {
     struct search search; /* first: of it only `mode`, `pass` and `mutex` are used */
     struct part_options options;
     uint64_t room; /* for tables */
+    uint64_t tail_room; /* states */
     _Atomic uint64_t held, most_held, fresh;
     _Atomic int error; /* an errno */
     struct bucket buckets[BUCKETS];
@@ -67,6 +68,7 @@ struct part {
     double until;
     int all, has_least;
     uint64_t least[MODEL_WORDS];
+    uint64_t tails[];
 };
 
 static inline struct part *part_of(struct hand *h) { return (struct part *)h->worker.search; }
@@ -74,6 +76,8 @@ static inline uint32_t owner_of(uint64_t hash, uint32_t parts) { return (uint32_
 static inline uint32_t bucket_of(uint64_t hash) { return (uint32_t)(hash >> (64 - BUCKET_BITS)); }
 static inline uint64_t lesser(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static inline int goes_on(struct part *p) { return !atomic_load_explicit(&p->error, memory_order_relaxed); }
+
+static inline uint64_t part_bytes(uint64_t tail_room) { return sizeof(struct part) + BUCKETS * tail_room * STATE_BYTES; }
 
 static void part_fails(struct part *p, int error)
 {
@@ -118,7 +122,7 @@ static void log_flush(struct part *p, struct bucket *b)
 static inline void log_add(struct part *p, struct bucket *b, const uint64_t *state)
 {
     copy_state(b->tail + b->tail_count * MODEL_WORDS, state);
-    if (++b->tail_count == BUFFERED)
+    if (++b->tail_count == p->tail_room)
         log_flush(p, b);
 }
 
@@ -189,9 +193,9 @@ static uint64_t slots_for(const struct part *p, uint64_t count)
     const uint64_t spare = p->room / 8 / BUCKETS, bytes = 3 * count * STATE_BYTES;
     if (count * STATE_BYTES >= spare)
         return 2 * count + LEAST_SLOTS;
-    if (bytes < HUGE_PAGE / 2 || spare < HUGE_PAGE)
+    if (bytes < HUGE_PAGE / 8 || spare < HUGE_PAGE)
         return 3 * count + LEAST_SLOTS;
-    return (bytes / HUGE_PAGE + 1) * HUGE_PAGE / STATE_BYTES;
+    return (bytes < HUGE_PAGE ? HUGE_PAGE : bytes - bytes % HUGE_PAGE) / STATE_BYTES;
 }
 
 /* Makes room in a bucket's table for so many more states, or does without it from now on. */
@@ -487,14 +491,16 @@ API void part_free(struct part *p)
 /* `files` are two for each bucket, and `logged` is how many states the first of them has. */
 API struct part *part_new(const struct part_options *options, const int *files, const uint64_t *logged)
 {
-    struct part *p = calloc(1, sizeof *p);
+    const uint64_t memory = options->memory_bytes ? options->memory_bytes : UINT64_MAX / 2;
+    const uint64_t tail_room = memory / 32 > part_bytes(PIECE) ? PIECE : BUFFERED; /* long writes are cheaper */
+    struct part *p = calloc(1, part_bytes(tail_room));
     if (!p)
         return NULL;
     p->options = *options;
-    const uint64_t memory = options->memory_bytes ? options->memory_bytes : UINT64_MAX / 2;
+    p->tail_room = tail_room;
     const uint64_t afforded = memory / 2 / sizeof(struct hand);
     p->options.threads = (uint32_t)lesser(lesser(options->threads, MAX_THREADS), afforded > 2 ? afforded : 2);
-    p->room = memory - lesser(sizeof *p + p->options.threads * sizeof(struct hand), memory - memory / 4);
+    p->room = memory - lesser(part_bytes(tail_room) + p->options.threads * sizeof(struct hand), memory - memory / 4);
     p->search.mode = PASS;
     pthread_mutex_init(&p->search.mutex, NULL);
     for (uint32_t i = 0; i < BUCKETS; i++) {
@@ -503,6 +509,7 @@ API struct part *part_new(const struct part_options *options, const int *files, 
         b->log = files[2 * i];
         b->waiting = files[2 * i + 1];
         b->logged = logged[i];
+        b->tail = p->tails + i * tail_room * MODEL_WORDS;
     }
     for (uint32_t k = 0; k < p->options.threads; k++) {
         struct hand *h = p->hands[k] = calloc(1, sizeof *h);
@@ -632,7 +639,7 @@ struct part_figures {
 API void part_figures(struct part *p, struct part_figures *f, uint64_t *covered, uint64_t *hits)
 {
     *f = (struct part_figures){.fresh = atomic_load(&p->fresh)};
-    f->memory_bytes = atomic_load(&p->most_held) + sizeof *p + p->options.threads * sizeof(struct hand);
+    f->memory_bytes = atomic_load(&p->most_held) + part_bytes(p->tail_room) + p->options.threads * sizeof(struct hand);
     for (uint32_t i = 0; i < BUCKETS; i++) {
         f->logged[i] = p->buckets[i].logged;
         f->left += p->to[i] - p->from[i];
