@@ -47,7 +47,7 @@ from oneleader.modelcheck.show.verdict_json import verdict_to_json
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import suggestion
 from oneleader.spec.overrides import check_from, fairness_from, faults_from, network_from, timing_from
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import OF_THE_FUTURE, Check, Protocol
 from oneleader.tuning.distributions import UNITS
 
 REDUCTIONS = {
@@ -73,6 +73,9 @@ def run(request: CheckOptions) -> None:
         fail("--resume is for searches of the native engine: leave out --sample and --engine")
     if _seconds(request.beyond) and request.sample:
         fail("--for goes on where all holds, which --sample cannot say: leave one of them out")
+    of_the_future = {one.name for one in protocol.properties if one.kind in OF_THE_FUTURE}
+    if request.sample and options.only is not None and options.only <= of_the_future:
+        fail(f"--sample does not look at the future, which `{min(options.only)}` is about: leave one of them out")
     remarked = remarks()
     if request.memory is not None and not request.memory[-1].isalpha() and options.limits.memory_bytes < 2**20:
         remarked(f"--memory: without a unit, these are bytes; expected as in {request.memory}M")
@@ -280,7 +283,8 @@ def _bytes(text: str | None) -> int:
     if text is None:
         return 0
     units = {"K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
-    number, unit = (text[:-1], text[-1].upper()) if text and text[-1].isalpha() else (text, "")
+    short = re.sub("(?<=[KMGT])I?B$", "", text.upper())
+    number, unit = (short[:-1], short[-1]) if short and short[-1].isalpha() else (short, "")
     try:
         amount = float(number) * (units[unit] if unit else 1)
     except (ValueError, KeyError):
@@ -305,15 +309,18 @@ def _trace(verdict: Verdict) -> Trace | None:
 
 def _watching(told: Callable[[str], None]) -> Watch:
     """What tells how far the search is."""
-    starts: dict[int, float] = {}
+    first: tuple[Model, float, int] | None = None  # of the search that is under way: when it had how many states
 
     def watch(model: Model, progress: Progress) -> None:
-        now = time.monotonic()
-        began = starts.setdefault(id(model), now)
-        rate = progress.states / (now - began) if now > began else 0.0
-        told(
-            f"{described_sizes(model)}: {progress.states:,} states, frontier {progress.frontier:,}, "
-            f"depth {progress.depth}, {rate:,.0f} states/s, {progress.bytes / 2**20:,.0f} MiB"
-        )
+        nonlocal first
+        now, states = time.monotonic(), progress.states
+        if first is None or first[0] is not model or states < first[2]:
+            first = model, now, states
+        if progress.about:
+            how_far = f"{progress.about}: {states:,} states"
+        else:
+            rate = f"{(states - first[2]) / (now - first[1]):,.0f}" if now > first[1] else "?"
+            how_far = f"{states:,} states, frontier {progress.frontier:,}, depth {progress.depth}, {rate} states/s"
+        told(f"{described_sizes(model)}: {how_far}, {progress.bytes / 2**20:,.0f} MiB")
 
     return watch

@@ -41,9 +41,9 @@ def _compare(folder: Path, found: object, about: dict[str, object]) -> None:
     elif of.get("oneleader") != about["oneleader"]:
         what = f"of version {of.get('oneleader')}, and this is {about['oneleader']}"
     elif of.get("command") != about["command"]:
-        what = f"of another command than `{about['command']}`"
+        what = f"of another command than `{about['command']}`, of `{of.get('command')}`"
     else:
-        what = "of another spec, or of this one before it was changed"
+        what = "of another spec, or of this one before any of its text was changed"
     fail(f"--resume: what is in {folder} is {what}: name a new folder, or delete that one")
 
 

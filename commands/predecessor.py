@@ -49,11 +49,16 @@ def _followed(request: GenerateOptions | BundleOptions, old: Protocol, new: Prot
         world = World(within=request.within, begun=begun_from(request.begin, old, new))
         found = related(lambda: _asked(old, new, world, options))
     going, stopped = found.out.mixed.succession, found.stopped
+    verdicts = (one.verdict for one in (*found.asked, stopped) if one is not None)
+    if any(one.is_interrupted for verdict in verdicts for one in verdict.explorations):
+        print("oneleader: nothing is written: the check of the upgrade was interrupted", file=sys.stderr)
+        raise Exit(EXIT_STATUS[found.answer])
     if found.out.answer is Answer.HOLDS and not found.is_a_stop:
         return Followed((going, True), found.answer is Answer.HOLDS)
     if stopped is not None and stopped.answer is Answer.HOLDS:
         return Followed((going, False), False)
-    what = "can elect two leaders, or nobody" if found.answer is Answer.VIOLATED else "may elect two leaders"
+    unknown = f"is not known to keep to one leader ({found.out.decisive.reason})"
+    what = "can elect two leaders, or nobody" if found.answer is Answer.VIOLATED else unknown
     print(
         f"oneleader: nothing is written: a cluster that changes from {old.name} to {new.name} {what}; "
         f"see oneleader upgrade {request.upgrades} {request.spec}{' --stop' if found.is_a_stop else ''}",

@@ -17,7 +17,7 @@ from oneleader import __version__
 from oneleader.commands.console import fail
 from oneleader.modelcheck.resuming.pieces import InUse, Pieces, keeping
 from oneleader.modelcheck.resuming.values import digest
-from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
+from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS, Answer
 from oneleader.spec.cache import cache_directory
 
 PIECES, SECRET = "pieces", "resume.key"
@@ -58,12 +58,12 @@ def resumed(folder: Path | None, command: str, *specs: str) -> Iterator[Resumed]
         asked = folder / (ASKED + digest(_question())[:16])
         with suppress(OSError):
             asked.touch()
-        is_answered = False
+        is_answered = is_refused = False
         try:
             yield work
             is_answered = True
         except Exit as end:
-            is_answered = end.exit_code in ANSWERS
+            is_answered, is_refused = end.exit_code in ANSWERS, end.exit_code == BAD_INPUT
             raise
         finally:
             if pieces.problem:
@@ -79,7 +79,7 @@ def resumed(folder: Path | None, command: str, *specs: str) -> Iterator[Resumed]
                         with suppress(OSError):
                             file.unlink()
                     done_with(folder)
-            elif has_work and not pieces.problem:
+            elif has_work and not pieces.problem and not is_refused:
                 _tell(f"what is done is kept in {folder}; the same command goes on from there")
 
 

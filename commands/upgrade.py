@@ -122,6 +122,7 @@ def _proof(cluster: Mixed, told: Callable[[str], None]) -> Shown:
 
 def _watching(told: Callable[[str], None]) -> Watch:
     def watch(model: Model, progress: Progress) -> None:
-        told(f"{described_sizes(model)}: {progress.states:,} states, depth {progress.depth}")
+        at = f"for {progress.about}" if progress.about else f"depth {progress.depth}"
+        told(f"{described_sizes(model)}: {progress.states:,} states, {at}")
 
     return watch

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.analysis.reductions import ALL, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.liveness.arrays import flags_of, holding, seeds_of
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, compiled, graph
+from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, compiled, graph, reductions_for
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared_for_elections
 from oneleader.modelcheck.native.emission import Goals
@@ -73,7 +73,7 @@ def elections(model: Model, more: int, limits: Limits) -> Iterator[Elections]:
     """All reachable states of a model, for whoever asks what can still happen there; after that, bounds may be passed
     by so much. Raises Unsupported, NoCompiler, CompilerFailed, Stopped, TooLarge and MemoryError."""
     whole = prepared_for_elections(model, more)
-    of = compiled(whole, Goals(elects=True), reductions_of(whole, ALL, limits.seconds, covers=False))
+    of = compiled(whole, Goals(elects=True), reductions_for(whole, ALL, limits))
     with graph(of, limits) as reached:
         reached.reach()
         yield Elections(of, reached, limits)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, FoundLed
-from oneleader.modelcheck.liveness.packed_graph import Stopped
+from oneleader.modelcheck.liveness.packed_graph import Stopped, watched
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.recovers import Found, recovers, watch_of
 from oneleader.modelcheck.liveness.stays_outcome import Stayed
@@ -20,7 +20,7 @@ from oneleader.modelcheck.native.kept import SUFFIX
 from oneleader.modelcheck.native.state_layout import Unsupported
 from oneleader.modelcheck.resuming.pieces import kept
 from oneleader.modelcheck.resuming.values import digest
-from oneleader.modelcheck.search.outcome import Limits, Status
+from oneleader.modelcheck.search.outcome import Limits, Progress, Status, Watch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
 
@@ -29,35 +29,51 @@ Future = Found | FoundLed | Late | Stayed
 
 @dataclass(frozen=True)
 class Keeping:
-    """The folder of `--resume`, and who is told where that has not got all."""
+    """The folder of `--resume`, and who is told what that has of a property that is not decided."""
 
     folder: Path
     remarked: Callable[[str], None]
 
 
 def futures(
-    model: Model, limits: Limits, reductions: frozenset[str], *, native: bool, keeping: Keeping | None = None
+    model: Model,
+    limits: Limits,
+    reductions: frozenset[str],
+    *,
+    native: bool,
+    keeping: Keeping | None = None,
+    watch: Watch | None = None,
 ) -> Iterator[Future]:
     """Each property about the future that is looked for, in the order of the spec; none after one that is violated, or
     after an interruption. One that is not decided goes on from its file in the folder, if there is one."""
     for claim in model.protocol.properties:
         if claim.kind in CHECKED_BY_EXPLORATION or (model.only is not None and claim.name not in model.only):
             continue
-        failures: list[str] = []
+        about = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
+        tape, failures = None, list[str]()
         try:
-            about = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
             tape = None if keeping is None else keeping.folder / (digest(about)[:32] + SUFFIX)
-            with taped(tape, limits.seconds, failures.append):
+            with taped(tape, limits.seconds, failures.append), watched(watch and partial(_told, watch, claim)):
                 found = kept(about, partial(_found, model, claim, limits, reductions, native=native), _is_decided)
-            if tape is not None and found.stopped is None:
-                tape.unlink(missing_ok=True)
         except KeyboardInterrupt:  # wherever it was: what was explored before is still told
             found = _interrupted(claim)
-        if keeping is not None and failures and found.stopped is not None:
-            keeping.remarked(f"{claim.name}: its last steps could not be kept in {keeping.folder}: {failures[0]}")
+        if tape is not None and _is_decided(found):
+            tape.unlink(missing_ok=True)
+        elif tape is not None and keeping is not None and (said := _said_of(tape, failures)):
+            keeping.remarked(f"{claim.name}: {said}")
         yield found
         if found.is_violated or found.stopped is Status.CANCELLED:
             return
+
+
+def _told(watch: Watch, claim: Property, states: int, size: int) -> None:
+    watch(Progress(states, 0, 0, size, claim.name))
+
+
+def _said_of(tape: Path, failures: list[str]) -> str:
+    if failures:
+        return f"its last steps could not be kept in {tape}: {failures[0]}"
+    return f"{tape.stat().st_size / 2**20:,.1f} MiB of its steps are kept in {tape}" if tape.exists() else ""
 
 
 def _is_decided(found: Future) -> bool:

@@ -23,14 +23,23 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.analysis.reductions import ALL, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.liveness import reference_late as reference
 from oneleader.modelcheck.liveness.late_model import MORE, late_model, shown_model
 from oneleader.modelcheck.liveness.late_outcome import Late, lateness
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped, compiled, goals_of, graph
+from oneleader.modelcheck.liveness.packed_graph import (
+    Compiled,
+    Graph,
+    Stopped,
+    compiled,
+    goals_of,
+    graph,
+    reductions_for,
+)
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.recovers import asked_of, mask_of, watch_of
 from oneleader.modelcheck.liveness.reference_recovers import calm_steps, is_asked, silenced, while_faulty
+from oneleader.modelcheck.liveness.tape import seconds_left
 from oneleader.modelcheck.native.behaviour import EnginesDisagree, followed
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.engine import Words
@@ -69,12 +78,14 @@ def late(model: Model, claim: Property, limits: Limits, wanted: frozenset[str] =
     whole = late_model(model, claim)
     known: Late | None = None
     for more in MORE if model.caps.declared else (0,):
-        left = max(limits.seconds - (time.monotonic() - began), 0.01) if limits.seconds else 0.0
+        left = seconds_left(limits.seconds, time.monotonic() - began)
         whole = late_model(model, claim, more)
         found = _native(model, whole, claim, groups, replace(limits, seconds=left), wanted) if native else None
         found = replace(found or _plain(whole, claim, groups, replace(limits, seconds=left)), more=more)
         if found.stopped is None or found.stopped is Status.CANCELLED or known is None:
             known = found
+        else:
+            known = replace(known, stopped_later=found.stopped)
         if found.stopped is not None or found.is_violated or not found.cut:
             break
     assert known is not None and whole.protocol.clocks is not None
@@ -97,7 +108,7 @@ def _native(
     (timed,) = whole.protocol.properties
     assert whole.protocol.clocks is not None
     try:
-        of = compiled(whole, goals_of(timed), reductions_of(whole, wanted, limits.seconds, covers=False))
+        of = compiled(whole, goals_of(timed), reductions_for(whole, wanted, limits))
     except (NoCompiler, CompilerFailed, Unsupported):
         return None
     names = of.explorer.emitted.bounds.names

@@ -26,7 +26,7 @@ class Late:
     never come about. From `cut` others a run passes a bound in `bounds` before, so that there may be a later one. From
     `held_up` time may be held up for ever before. `more` is what bounds were raised by in the calm, `times` what is
     assumed of time, in words. `trace` is a run that takes longest. `stopped` is the limit that ended the search early;
-    then nothing else is known."""
+    then nothing else is known. `stopped_later` is one that ended a further search, with higher bounds."""
 
     claim: Property
     latest: int | None
@@ -45,6 +45,7 @@ class Late:
     trace: Trace | None = None
     stopped: Status | None = None
     held_up: int = 0
+    stopped_later: Status | None = None
 
     @property
     def limit(self) -> int:

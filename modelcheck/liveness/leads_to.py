@@ -31,7 +31,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.liveness.arrays import edges_of, holding, seeds_of, stopped
 from oneleader.modelcheck.liveness.down_for_good import is_read
@@ -52,7 +52,7 @@ from oneleader.modelcheck.liveness.leads_to_outcome import (
 )
 from oneleader.modelcheck.liveness.left_down import how_many_down, left_down, may_stay_down
 from oneleader.modelcheck.liveness.lone_timers import is_of, lone_timers
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, compiled, goals_of, graph
+from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, compiled, goals_of, graph, reductions_for
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.recovers import renamed
@@ -237,7 +237,7 @@ def _looked_at(
     began = time.monotonic()
     fairness = model.protocol.fairness or NOTHING
     whole = prepared(model, claim, more if fairness.calm else 0)
-    of = compiled(whole, goals_of(claim), reductions_of(whole, kept | {SYMMETRY}, limits.seconds, covers=False))
+    of = compiled(whole, goals_of(claim), reductions_for(whole, kept | {SYMMETRY}, limits))
     levelling = leaving and not is_read(whole, of.explorer.reductions.epochs)
     layout, clocks = of.explorer.emitted.layout, whole.protocol.clocks
     promises = promises_of(layout, of.explorer.reductions.epochs, fairness)
@@ -290,7 +290,8 @@ def _looked_at(
             found = replace(found, fair=_is_any_fair(of, limits, promises, fairness, reached))
         holds, reason = _answer(found, limited=limited)
         if reason == STOPS_SHORT and may_stay_down(fairness) and whole.network.is_growing_set and clocks is None:
-            until = began + limits.seconds if limits.seconds else math.inf
+            now = time.monotonic()
+            until = now + (seconds_left(limits.seconds, now - began) or math.inf)
             trace = _with_some_down(model, of, reached, fairness, until)
             if trace is not None:
                 holds, reason, bounds = False, SOME, ()

@@ -5,14 +5,15 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_p
 from dataclasses import dataclass, field
 
-from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.analysis.reductions import Reductions, reductions_of
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import expressions_of
 from oneleader.modelcheck.liveness.reference_late import is_of_a_link
-from oneleader.modelcheck.liveness.tape import attach
+from oneleader.modelcheck.liveness.tape import attach, is_taped
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, build
 from oneleader.modelcheck.native.emission import Goals
 from oneleader.modelcheck.native.emit import emit
@@ -24,6 +25,18 @@ from oneleader.spec.protocol import Property
 NOBODY = 2**32 - 1
 APART, PROMPT = 1, 2
 """What waits for messages: timers, or time as well; as in `liveness.c`."""
+
+_watch: ContextVar[Callable[[int, int], None] | None] = ContextVar("_watch", default=None)
+
+
+@contextmanager
+def watched(watch: Callable[[int, int], None] | None) -> Iterator[None]:
+    """Within this, that is told now and then of the states and the bytes of the graph that is worked on."""
+    token = _watch.set(watch)
+    try:
+        yield
+    finally:
+        _watch.reset(token)
 
 
 class _Recovery(ctypes.Structure):
@@ -78,6 +91,11 @@ def goals_of(claim: Property) -> Goals:
     return Goals(expressions_of(claim), claim.about)
 
 
+def reductions_for(whole: Model, wanted: frozenset[str], limits: Limits) -> Reductions:
+    """Those that are found in time. A tape is of one compiled model: with one, they do not depend on time."""
+    return reductions_of(whole, wanted, 0.0 if is_taped() else limits.seconds, covers=False)
+
+
 def compiled(model: Model, goals: Goals, reductions: Reductions) -> Compiled:
     """Compiles a prepared model. Raises Unsupported, NoCompiler or CompilerFailed."""
     emitted = emit(model, reductions, goals)
@@ -104,7 +122,7 @@ def compiled(model: Model, goals: Goals, reductions: Reductions) -> Compiled:
     library.graph_seeds_of.argtypes = [c_void_p, c_void_p, c_uint64, ctypes.c_int, POINTER(c_uint32)]
     library.graph_seeds_of.restype = None
     library.graph_recover.argtypes = [c_void_p, ctypes.c_int, POINTER(_Recovery)]
-    library.graph_future.argtypes, library.graph_future.restype = [c_void_p, c_uint32, ctypes.c_int], c_uint64
+    library.graph_future.argtypes = [c_void_p, c_uint32, ctypes.c_int, words]
     library.graph_canonical.argtypes, library.graph_canonical.restype = [c_void_p, words, words], None
     library.graph_steps_of_all.argtypes = [c_void_p, ctypes.c_int, ctypes.c_int, ctypes.c_int, c_uint64]
     library.graph_edges.argtypes = [c_void_p, *(POINTER(POINTER(of)) for of in (c_uint32, c_uint32, c_uint32))]
@@ -184,8 +202,11 @@ class Graph:
         return Recovery(out.good, out.lost, out.cut, *first)
 
     def future(self, number: int, phase: Phase) -> int:
-        """How many states can be reached from one that `recover` found lost or cut, itself among them."""
-        return int(self.of.core.graph_future(self.handle, number, int(phase)))
+        """How many states can be reached from one that `recover` found lost or cut, itself among them. Raises
+        Stopped, but not for want of time."""
+        count = c_uint64()
+        self.run(lambda: self.of.core.graph_future(self.handle, number, int(phase), byref(count)))
+        return count.value
 
     def explore(
         self, phase: Phase, *, apart: bool = False, prompt: bool = False, until: bool = False, pause: int = 2**63
@@ -214,7 +235,9 @@ class Graph:
 
     def run(self, call: Callable[[], int]) -> None:
         """Has the library do something with the graph that takes its time. Raises Stopped and TooLarge."""
-        status = Status(aside(call, lambda: self.of.core.graph_cancel(self.handle)))
+        watch = _watch.get()
+        told = None if watch is None else lambda: watch(len(self), self.bytes)
+        status = Status(aside(call, lambda: self.of.core.graph_cancel(self.handle), told))
         if self.of.core.search_too_large():
             raise TooLarge("a product in this spec takes more than 64 bits")
         if status is not Status.EXHAUSTED:

@@ -17,10 +17,18 @@ from functools import partial
 from operator import eq
 from typing import TypeVar
 
-from oneleader.modelcheck.analysis.reductions import ALL, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.out_of_reach import OutOfReach
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped, compiled, goals_of, graph
+from oneleader.modelcheck.liveness.packed_graph import (
+    Compiled,
+    Graph,
+    Stopped,
+    compiled,
+    goals_of,
+    graph,
+    reductions_for,
+)
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.staying import who_may_be_gone
@@ -120,7 +128,7 @@ def _native(
     """None where the model cannot be compiled."""
     (claim,) = whole.protocol.properties
     try:
-        of = compiled(whole, goals_of(claim), reductions_of(whole, wanted, limits.seconds, covers=False))
+        of = compiled(whole, goals_of(claim), reductions_for(whole, wanted, limits))
     except (NoCompiler, CompilerFailed, Unsupported):
         return None
     symmetric = of.explorer.reductions.symmetry

@@ -22,7 +22,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY
 from oneleader.modelcheck.liveness import reference_stays as reference
 from oneleader.modelcheck.liveness.arrays import edges_of, holding
 from oneleader.modelcheck.liveness.fair import BEYOND, Edges, Flags, components, walks
@@ -30,12 +30,13 @@ from oneleader.modelcheck.liveness.lassos import Lasso, Way
 from oneleader.modelcheck.liveness.late import told
 from oneleader.modelcheck.liveness.late_model import MORE, late_model, shown_model
 from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Stopped, compiled, goals_of, graph
+from oneleader.modelcheck.liveness.packed_graph import Compiled, Stopped, compiled, goals_of, graph, reductions_for
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.prepared import prepared
 from oneleader.modelcheck.liveness.recovers import more_of, renamed, watch_of
 from oneleader.modelcheck.liveness.reference_late import is_of_a_link
 from oneleader.modelcheck.liveness.stays_outcome import BEHIND, RESTLESS, SETTLES, WAVERS, Stayed, wavering
+from oneleader.modelcheck.liveness.tape import seconds_left
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.labels import TICK, Action, Sort, actions_of
 from oneleader.modelcheck.native.state_layout import Unsupported
@@ -51,7 +52,7 @@ def settles(model: Model, claim: Property, limits: Limits, *, native: bool = Tru
     began = time.monotonic()
     known: Stayed | None = None
     for more in MORE[:2] if model.protocol.timed and model.caps.declared else more_of(model):
-        left = max(limits.seconds - (time.monotonic() - began), 0.01) if limits.seconds else 0.0
+        left = seconds_left(limits.seconds, time.monotonic() - began)
         whole = late_model(model, claim, more) if model.protocol.timed else prepared(model, claim, more)
         within = replace(limits, seconds=left)
         found = _native(model, whole, claim, within) if native else None
@@ -59,6 +60,8 @@ def settles(model: Model, claim: Property, limits: Limits, *, native: bool = Tru
         if known is None or found.stopped is None or found.stopped is Status.CANCELLED:
             clocks = whole.protocol.clocks
             known = replace(found, times=() if clocks is None else tuple(described_time(clocks, drifts=whole.drifts)))
+        else:
+            known = replace(known, stopped_later=found.stopped)
         if found.stopped is not None or found.reason != BEHIND:
             break
     assert known is not None
@@ -70,7 +73,7 @@ def _native(model: Model, whole: Model, claim: Property, limits: Limits) -> Stay
     (asked,) = whole.protocol.properties
     kept = frozenset((ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY))
     try:
-        of = compiled(whole, goals_of(asked), reductions_of(whole, kept, limits.seconds, covers=False))
+        of = compiled(whole, goals_of(asked), reductions_for(whole, kept, limits))
     except (NoCompiler, CompilerFailed, Unsupported):
         return None
     try:

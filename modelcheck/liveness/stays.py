@@ -21,15 +21,24 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from oneleader.modelcheck.analysis.reductions import ALL, reductions_of
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.liveness import reference_stays as reference
 from oneleader.modelcheck.liveness.arrays import edges_of, holding
 from oneleader.modelcheck.liveness.fair import components
-from oneleader.modelcheck.liveness.packed_graph import Compiled, Graph, Stopped, compiled, goals_of, graph
+from oneleader.modelcheck.liveness.packed_graph import (
+    Compiled,
+    Graph,
+    Stopped,
+    compiled,
+    goals_of,
+    graph,
+    reductions_for,
+)
 from oneleader.modelcheck.liveness.phases import WRONG, Phase
 from oneleader.modelcheck.liveness.recovers import renamed, watch_of
 from oneleader.modelcheck.liveness.stays_model import settled, spared_of
 from oneleader.modelcheck.liveness.stays_outcome import ENDS, KEEPS, RESTLESS, UNHEARD, Stayed, ended
+from oneleader.modelcheck.liveness.tape import seconds_left
 from oneleader.modelcheck.native.behaviour import EnginesDisagree
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler
 from oneleader.modelcheck.native.state_layout import Unsupported
@@ -62,9 +71,7 @@ def stays(
     found = Stayed(claim, None, UNHEARD)
     for spared in spared_of(model, claim):
         whole = settled(model, claim, spared)
-        left = replace(
-            limits, seconds=max(limits.seconds - (time.monotonic() - began), 0.01) if limits.seconds else 0.0
-        )
+        left = replace(limits, seconds=seconds_left(limits.seconds, time.monotonic() - began))
         one = _native(model, whole, claim, left, wanted) if native else None
         one = one or _plain(whole, claim, left)
         assert whole.protocol.clocks is not None
@@ -90,7 +97,7 @@ def _native(model: Model, whole: Model, claim: Property, limits: Limits, wanted:
     spared = whole.spared
     (timed,) = whole.protocol.properties
     try:
-        of = compiled(whole, goals_of(timed), reductions_of(whole, wanted, limits.seconds, covers=False))
+        of = compiled(whole, goals_of(timed), reductions_for(whole, wanted, limits))
     except (NoCompiler, CompilerFailed, Unsupported):
         return None
     try:

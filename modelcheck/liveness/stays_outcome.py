@@ -25,7 +25,8 @@ class Stayed:
     """What was found out about a `stays`. `holds` is None where it is not known, `reason` says in words what came of
     it, `times` what is assumed of time. `spared` are the process and the quorum that hear each other. `resting` are the
     states at rest that it was asked of, `states` all that may come after them; `bounds` are those that stopped steps,
-    there or before it had come to rest. `stopped` is the limit that ended it early; then nothing else is known."""
+    there or before it had come to rest. `stopped` is the limit that ended it early; then nothing else is known.
+    `stopped_later` is one that ended a further search, with higher bounds."""
 
     claim: Property
     holds: bool | None
@@ -39,6 +40,7 @@ class Stayed:
     engine: Literal["native", "python"] = "native"
     trace: Trace | None = None
     stopped: Status | None = None
+    stopped_later: Status | None = None
 
     @property
     def is_violated(self) -> bool:

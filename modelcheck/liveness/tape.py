@@ -22,6 +22,7 @@ class _Tape:
     seconds: float
     closing: ExitStack
     failed: Callable[[str], None]
+    was_there: bool
     handle: c_void_p | None = None
 
 
@@ -33,14 +34,20 @@ def taped(path: Path | None, seconds: float, failed: Callable[[str], None]) -> I
     """The graphs that are made within this are of one question. So many seconds (0: no limit) count from where the
     file ends. `failed` is told why, where the file has not got all."""
     with ExitStack() as closing:
-        closing.callback(_tape.reset, _tape.set(None if path is None else _Tape(path, seconds, closing, failed)))
+        tape = None if path is None else _Tape(path, seconds, closing, failed, path.exists())
+        closing.callback(_tape.reset, _tape.set(tape))
         yield
 
 
+def is_taped() -> bool:
+    return _tape.get() is not None
+
+
 def seconds_left(seconds: float, spent: float) -> float:
-    """Of a limit (0: none), for a further look at the question. With a tape, which counts by itself, all: or reading it
-    would leave no time to find the reductions with which it goes on."""
-    return seconds if not seconds or _tape.get() is not None else max(seconds - spent, 0.01)
+    """Of a limit (0: none), for a further look at the question. All, where it goes on from a tape: what was spent to
+    read that does not count, and the graphs count from its end by themselves."""
+    tape = _tape.get()
+    return seconds if not seconds or (tape is not None and tape.was_there) else max(seconds - spent, 0.01)
 
 
 def attach(explorer: Explorer, graph: c_void_p) -> None:

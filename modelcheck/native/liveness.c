@@ -692,15 +692,20 @@ API int graph_recover(struct graph *g, int phase, struct recovery *out)
     return keep_going(g) ? EXHAUSTED : g->status;
 }
 
-/* How many states can be reached from one, itself among them: of those that were expanded for what is left over. */
-API uint64_t graph_future(struct graph *g, uint32_t from, int phase)
+/* How many states can be reached from one, itself among them: of those that were expanded for what is left over.
+ * That was done in time, and the answer is there: this has no limit of time, and nothing of it goes on the tape. */
+API int graph_future(struct graph *g, uint32_t from, int phase, uint64_t *out)
 {
+    g->tape = NULL;
+    g->options.seconds = 0;
     uint8_t *seen = calloc(g->count, 1);
     uint32_t *waiting = malloc(ARRAY(g->count) * sizeof *waiting);
     uint64_t count = 0;
     if (seen && waiting) {
         seen[from] = 1;
         waiting[count++] = from;
+    } else {
+        graph_stop(g, NO_MEMORY);
     }
     for (uint64_t done = 0; done < count; done++) {
         uint64_t source[MODEL_WORDS];
@@ -716,7 +721,8 @@ API uint64_t graph_future(struct graph *g, uint32_t from, int phase)
         }
     }
     free(seen), free(waiting);
-    return count;
+    *out = count;
+    return g->status;
 }
 
 /* ---- what may go on for ever ---- */

@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
+from oneleader.modelcheck.parts.ray_cluster import NoCluster
 from oneleader.modelcheck.parts.ray_sweeps import submitted
 from oneleader.modelcheck.proof.encode.obligations import (
     AT_TOKEN,
@@ -316,7 +317,10 @@ class Ask:
                 piece.keep(asked.result())
 
         limit = min(self.seconds, seconds or self.seconds)
-        future = submitted(_answer, text, limit) if is_on_a_cluster() else self.pool.submit(_answer, text, limit)
+        if is_on_a_cluster():
+            future = submitted(_answer_of, z3_version(), text, limit)
+        else:
+            future = self.pool.submit(_answer, text, limit)
         future.add_done_callback(ended)
         return future
 
@@ -324,6 +328,13 @@ class Ask:
 def _is_decided(text: str, said: list[Said]) -> bool:
     """A solver that is interrupted answers some questions only."""
     return len(said) == text.count("(check-sat") and all(answer in (UNSAT, "sat") for answer, _ in said)
+
+
+def _answer_of(version: str, text: str, seconds: float) -> tuple[list[Said], float]:
+    """On another machine. A proof names one solver for all its answers. Raises NoCluster."""
+    if z3_version() != version:
+        raise NoCluster(f"a machine of the cluster has {z3_version()}, and this one {version}: install the same")
+    return _answer(text, seconds)
 
 
 def _answer(text: str, seconds: float) -> tuple[list[Said], float]:

@@ -114,7 +114,9 @@ def with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_s
         if found.stopped is not None:
             return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}"
         if isinstance(found, FoundLed | Late | Stayed) and found.holds is None:
-            return Answer.UNKNOWN, f"{found.claim.name}: {found.reason}{_bounds(found.bounds)}"
+            later = None if isinstance(found, FoundLed) else found.stopped_later
+            limit = "" if later is None else f"; with higher bounds, {STOPPED[later]}"
+            return Answer.UNKNOWN, f"{found.claim.name}: {found.reason}{_bounds(found.bounds)}{limit}"
         if isinstance(found, Found) and found.cut:
             states = "1 state" if found.cut == 1 else f"{found.cut:,} of {found.asked:,} states"
             return Answer.UNKNOWN, f"{found.claim.name}: not found from {states}{_bounds(found.bounds)}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 
@@ -13,8 +14,9 @@ from oneleader.modelcheck.analysis.number_bounds import caps
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.liveness import late_model
 from oneleader.modelcheck.liveness.futures import Future, Keeping, futures
+from oneleader.modelcheck.native.kept import WENT_ON
 from oneleader.modelcheck.parts.search import Spread
-from oneleader.modelcheck.resuming.pieces import kept
+from oneleader.modelcheck.resuming.pieces import Piece
 from oneleader.modelcheck.search.alarm import unhurried
 from oneleader.modelcheck.search.answers import all_explored, exploration_answer, results_of, with_futures
 from oneleader.modelcheck.search.beginnings import beginnings, bounds_of_given
@@ -83,6 +85,8 @@ Watch = Callable[[Model, Progress], None]
 """Called now and then while a model is searched."""
 Told = Callable[[Exploration], None]
 """Called with each exploration as it ends."""
+Searched = tuple[Outcome, Trace | None, tuple[str, ...]]
+"""With the run to its first violation, and its remarks."""
 Remarked = Callable[[str], None]
 """Called, before a model is searched, with each remark on the engine that is going to."""
 
@@ -232,19 +236,18 @@ def explore(
         for remark in engine.remarks:
             remarked(remark)
     limits = replace(options.limits, memory_bytes=options.limits.memory_bytes or free_memory())
+    told = None if watch is None else partial(watch, model)
 
-    def searched() -> tuple[Outcome, Trace | None, tuple[str, ...]]:
+    def searched() -> Searched:
         with engine.search(limits if options.spread is None else options.limits) as search:
-            found = search.run((lambda progress: watch(model, progress)) if watch is not None else None)
+            found = search.run(told)
             with unhurried():
                 run = search.trace(found.violations[0]) if found.violations else None
         return found, run, search.remarks
 
-    about = "a search", model, options.choice, limits.max_depth
     is_kept = options.kept is not None and any(one.kind in OF_THE_FUTURE for one in _looked_for(model))
-    outcome, trace, remarks = (
-        kept(about, searched, lambda found: found[0].status is Status.EXHAUSTED) if is_kept else searched()
-    )
+    about = "a search", model, options.choice, limits.max_depth
+    outcome, trace, remarks = _kept_search(about, searched) if is_kept else searched()
     outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
     hit = next(iter(outcome.violations), None)
     if hit is not None and trace is not None:
@@ -255,7 +258,7 @@ def explore(
     if answer is Answer.HOLDS:
         native = options.choice.engine is not Wanted.PYTHON
         keeping = None if options.kept is None else Keeping(options.kept, of_futures.append)
-        liveness = tuple(futures(model, limits, options.choice.reductions, native=native, keeping=keeping))
+        liveness = tuple(futures(model, limits, options.choice.reductions, native=native, keeping=keeping, watch=told))
         answer, reason = with_futures(liveness, answer, reason, options.spread is not None)
         trace = next((found.trace for found in liveness if found.is_violated), None)
     return Exploration(
@@ -273,6 +276,17 @@ def explore(
         (*engine.remarks, *remarks, *of_futures, *_quorum_remark(model, apart), *_invariant_remark(model, hit)),
         liveness,
     )
+
+
+def _kept_search(about: object, searched: Callable[[], Searched]) -> Searched:
+    """One that has come to its end is not made again. From where it went on is said by the command that has done so."""
+    piece = Piece[Searched](about)
+    if piece.found:
+        return piece.found[0]
+    outcome, trace, remarks = searched()
+    if outcome.status is Status.EXHAUSTED:
+        piece.keep((outcome, trace, tuple(one for one in remarks if not one.startswith(WENT_ON))))
+    return outcome, trace, remarks
 
 
 def _violation(trace: Trace, item: Checked) -> Violation:

@@ -39,12 +39,14 @@ class Limits:
 
 @dataclass(frozen=True)
 class Progress:
-    """How far a running search is. `bytes` is what its table takes."""
+    """How far a running search is. `bytes` is what its table takes. One that is `about` a property about the future
+    has neither frontier nor depth."""
 
     states: int
     frontier: int
     depth: int
     bytes: int
+    about: str = ""
 
 
 @dataclass(frozen=True)

@@ -214,6 +214,7 @@ def test_files_that_are_no_specs(tmp_path: Path) -> None:
         (("--check", "quick", "--without", "luck"), "--without"),
         (("--check", "quick", "--within", "3 nodes, term <= 2"), "leave out --check"),
         (("--sample", "--for", "1 min"), "which --sample cannot say"),
+        (("--sample", "-p", "there_is_a_leader"), "--sample does not look at the future"),
         (("--reduce-after", "0"), "--reduce-after: expected 1 or more"),
         (("--reduce-after", "5", "--without", "symmetry"), "leave out --without"),
         (("--hash-compaction", "--disk", "."), "is for a search in memory"),
@@ -280,10 +281,28 @@ def test_limits_give_no_bare_ok(limit: tuple[str, str], reason: str) -> None:
     assert "not decided" in done.stdout
 
 
-@pytest.mark.parametrize(("amount", "is_doubted"), [("500", True), ("500K", False), ("500000000", False)])
+@pytest.mark.parametrize(
+    ("amount", "is_doubted"), [("500", True), ("500K", False), ("1.5GiB", False), ("500000000", False)]
+)
 def test_a_little_memory_without_a_unit_is_doubted(amount: str, is_doubted: bool) -> None:
     done = run(RAFT, "--within", "2 nodes, term <= 1", "--engine", "python", "--depth", "1", "--memory", amount)
     assert ("these are bytes; expected as in 500M" in done.stderr) == is_doubted
+    assert done.returncode == UNKNOWN
+
+
+@pytest.mark.slow
+@needs_compiler
+def test_a_future_tells_how_far_it_is_and_what_is_kept_of_it(tmp_path: Path) -> None:
+    asked = RAFT, "--within", "5 nodes, term <= 2", "-p", "there_is_a_leader", "--resume", str(tmp_path / "kept")
+    assert run(*asked, "--memory", "1M").returncode == UNKNOWN
+    with subprocess.Popen(
+        command(*asked, "--progress"), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment()
+    ) as process:
+        assert any("5 nodes: there_is_a_leader: " in line for line in process.stderr)
+        process.send_signal(signal.SIGINT)
+        first, _ = process.communicate()
+    assert "it went on from depth" in first and "MiB of its steps are kept in" in first
+    assert "it went on from depth" not in run(*asked, "--memory", "6M").stdout
 
 
 # Interruptions --------------------------------------------------------------------------------------------------------

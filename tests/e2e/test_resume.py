@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import codecs
+import hashlib
 import json
 import subprocess
 import sys
@@ -188,6 +190,14 @@ def test_a_certificate_is_written_and_checked_and_nobody_else_is_believed(comman
     assert mine.kept >= theirs.kept
     assert "3 pieces in" in mine.told
     assert "will be done again" in mine.told
+
+    refutation = next(Path(certificate).glob("3/*.drup"))
+    before, manifest = refutation.read_bytes(), Path(certificate) / "manifest.json"
+    assert commands.resumed(*again, "--time", "0.0001").status == UNKNOWN
+    refutation.write_bytes(codecs.BOM_UTF8 + before)
+    sums = (hashlib.sha256(one).hexdigest() for one in (before, refutation.read_bytes()))
+    manifest.write_text(manifest.read_text(encoding="utf-8").replace(*sums), encoding="utf-8")
+    assert commands.resumed(*again).status == commands.plain(*again).status == VIOLATED
 
     inside = commands.plain(*again, "--resume", f"{certificate}/kept")
     assert inside.status == BAD_INPUT

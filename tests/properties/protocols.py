@@ -332,7 +332,10 @@ def choosing(text: str) -> str:
 
 
 def founding(text: str) -> str:
-    """The protocol in which sets that begin empty begin with the founders, of whom there is one."""
+    """The protocol in which sets that begin empty begin with the founders, of whom there is one. Where disks
+    are lost, they cannot."""
+    if "disk loss" in text:
+        return text
     begun = re.sub(r"^( +)(?:durable )?(\w+: set of \w+) = \{\}", r"\1durable \2 = founders", text, flags=re.MULTILINE)
     return begun if begun == text else re.sub(r"^(check .*)$", r"\1, 1 founders", begun, flags=re.MULTILINE)
 

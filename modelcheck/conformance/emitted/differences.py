@@ -18,7 +18,7 @@ from oneleader.modelcheck.conformance.emitted.wiring import Names, wrong_message
 from oneleader.modelcheck.proof.encode.logic import TRUE
 from oneleader.modelcheck.proof.encode.obligations import text_of
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.solvers import UNSAT, z3_answers
+from oneleader.modelcheck.proof.solvers import UNSAT, Said, asking, z3_answers
 from oneleader.spec.protocol import ProcessKind, Protocol
 
 SIZES = (3, 4, 5)
@@ -50,13 +50,16 @@ def differences(
     they have to import as what they stand on. Raises NoSolver."""
     if wrong := [*wrong_package(protocol, texts, names, runtime)]:
         return tuple(Difference("package", "", 0, what) for what in wrong)
-    return tuple(
-        difference
-        for kind in protocol.kinds
-        for difference in _of_kind(
-            protocol, kind, texts, names[kind.name], settings, runtime, lambda text: ask(text, seconds)
+    with asking(1) as aside:  # or the solver takes Ctrl-C for itself
+
+        def asked(text: str) -> list[Said]:
+            return aside.submit(ask, text, seconds).result()
+
+        return tuple(
+            difference
+            for kind in protocol.kinds
+            for difference in _of_kind(protocol, kind, texts, names[kind.name], settings, runtime, asked)
         )
-    )
 
 
 def _of_kind(

@@ -3,6 +3,7 @@ confirms its refutations."""
 
 from __future__ import annotations
 
+import hashlib
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -119,6 +120,15 @@ def _text(path: Path) -> str:
         return ""
 
 
+def _digest_of(path: Path) -> str:
+    """Of its very bytes; empty where there are none to be had."""
+    try:
+        with path.open("rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+    except OSError:
+        return ""
+
+
 def _answers(name: str, rebuilt: Sequence[File], solving: Solving) -> list[Answers]:
     """What cvc5 says of obligations. The texts rebuilt are what is asked: whatever the folder holds, these are the
     obligations."""
@@ -193,7 +203,7 @@ def _refutations(folder: Path, listed: Sequence[str], group: Group, size: Claime
         goal, clauses, _ = claimed
         return list(_wrong_refutation(folder / f"{goal}.drup", setting, *known[goal], clauses))
 
-    claims = [(goal, expected[goal], digest(_text(folder / f"{goal}.drup").encode())) for goal in checked]
+    claims = [(goal, expected[goal], _digest_of(folder / f"{goal}.drup")) for goal in checked]
     about = "a refutation is checked", setting, group.told.invariant, size.uses
     found = forked(check_one, claims, about, lambda problems: not problems)
     wrong += [f"/{goal}{problem}" for goal, problems in zip(checked, found, strict=True) for problem in problems]

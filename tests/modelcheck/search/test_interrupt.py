@@ -6,9 +6,12 @@ import os
 import shutil
 import signal
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from oneleader.commands.command_line import app
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.engine import NativeSearch, explorer
 from oneleader.modelcheck.search import checks
@@ -29,6 +32,16 @@ def test_ctrl_c_before_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     assert found.answer is Answer.UNKNOWN
     assert found.properties
     assert "interrupted before the search" in list(exploration_lines(found))[1]
+
+
+def test_ctrl_c_in_the_check_of_an_upgrade_is_no_finding(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    def press(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(checks, "engine_for", press)
+    done = CliRunner().invoke(app, ["generate", "prevote", "--upgrades", "raft", "--out", str(tmp_path / "elector")])
+    assert (done.exit_code, list(tmp_path.iterdir())) == (3, [])
+    assert done.stderr.endswith("oneleader: nothing is written: the check of the upgrade was interrupted\n")
 
 
 @pytest.fixture

@@ -1,0 +1,23 @@
+"""Where a solver is asked."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from oneleader.modelcheck.parts.ray_cluster import NoCluster
+from oneleader.modelcheck.proof import discharge
+
+
+def test_a_machine_with_another_solver_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    with ThreadPoolExecutor(1) as pool:
+
+        def elsewhere(*call):
+            monkeypatch.setattr(discharge, "z3_version", lambda: "z3 1.0")
+            return pool.submit(*call)
+
+        monkeypatch.setattr(discharge, "is_on_a_cluster", lambda: True)
+        monkeypatch.setattr(discharge, "submitted", elsewhere)
+        with pytest.raises(NoCluster, match=r"a machine of the cluster has z3 1\.0"):
+            discharge.Ask(pool, 1.0)("(check-sat)").result()
