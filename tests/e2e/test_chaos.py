@@ -24,7 +24,8 @@ from tests.paths import ROOT
 COMMAND = (sys.executable, "-m", "tests.chaos")
 PATIENCE = 60.0
 REAL = ("--network", "namespaces", "--disks", "images")
-TRIES = 6
+TRIES = 50
+"""A store that has failed shows only where that node also starts anew, in about one run of ten."""
 
 
 @pytest.fixture
