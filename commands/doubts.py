@@ -51,5 +51,7 @@ def _refuted(protocol: Protocol) -> str | None:
         verdict = run_check(replace(protocol, properties=stated), smallest, Options(limits=Limits(seconds=SECONDS)))
     except (SpecError, NoEngine):
         return None
+    if any(one.is_interrupted for one in verdict.explorations):
+        raise KeyboardInterrupt  # a search takes it for itself
     wrong = [one for one in verdict.explorations if one.answer is Answer.VIOLATED]
     return wrong[0].reason if wrong else None

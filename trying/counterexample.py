@@ -46,6 +46,8 @@ def counterexample(lease: float, between: float, latest: float) -> tuple[Turn, .
         timing=timing_from(", ".join(words), protocol, "try"),
     )
     (exploration, *_) = run_check(protocol, check_from(BOUNDS, protocol, "try"), options).explorations
+    if exploration.is_interrupted:
+        raise KeyboardInterrupt  # a search takes it for itself
     if exploration.trace is not None:
         return turns(exploration.trace)
     return () if exploration.answer is Answer.HOLDS else None

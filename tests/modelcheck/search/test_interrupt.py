@@ -12,6 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from oneleader.commands.command_line import app
+from oneleader.commands.doubts import doubts
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.engine import NativeSearch, explorer
 from oneleader.modelcheck.search import checks
@@ -19,14 +20,20 @@ from oneleader.modelcheck.search.outcome import Limits, Progress, Status
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.show.report import exploration_lines
+from oneleader.spec.shipped import shipped
+from oneleader.spec.typecheck import load
 from tests.modelcheck.semantics.test_oracle import model
 
 
-def test_ctrl_c_before_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def pressed_before_each_search(monkeypatch: pytest.MonkeyPatch) -> None:
     def press(*_: object) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(checks, "engine_for", press)
+
+
+def test_ctrl_c_before_the_search(pressed_before_each_search: None) -> None:
     found = checks.explore(model(2, 2), checks.Options())
     assert found.is_interrupted
     assert found.answer is Answer.UNKNOWN
@@ -34,11 +41,15 @@ def test_ctrl_c_before_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "interrupted before the search" in list(exploration_lines(found))[1]
 
 
-def test_ctrl_c_in_the_check_of_an_upgrade_is_no_finding(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    def press(*_: object) -> None:
-        raise KeyboardInterrupt
+def test_ctrl_c_in_the_quick_look_before_nodes_are_made_ends_more_than_that(pressed_before_each_search: None) -> None:
+    with pytest.raises(KeyboardInterrupt):
+        list(doubts(load(shipped()["raft"])[0], "raft"))
 
-    monkeypatch.setattr(checks, "engine_for", press)
+
+def test_ctrl_c_in_the_check_of_an_upgrade_is_no_finding(
+    pressed_before_each_search: None, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr("oneleader.commands.doubts._refuted", lambda _: None)
     done = CliRunner().invoke(app, ["generate", "prevote", "--upgrades", "raft", "--out", str(tmp_path / "elector")])
     assert (done.exit_code, list(tmp_path.iterdir())) == (3, [])
     assert done.stderr.endswith("oneleader: nothing is written: the check of the upgrade was interrupted\n")
