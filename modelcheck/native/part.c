@@ -27,6 +27,7 @@ struct bucket {
     pthread_mutex_t mutex;
     int log, waiting; /* files */
     uint64_t logged, waits; /* states in them */
+    uint64_t most_waited;   /* its file is written over, and stays so long */
     struct table table;
     int on_disk;
     uint64_t tail_count, *tail; /* the end of the log, not yet written */
@@ -368,7 +369,8 @@ static void bucket_settle(struct hand *h, struct bucket *b)
         atomic_fetch_add_explicit(&p->fresh, fresh, memory_order_relaxed);
     }
     memory_give(p, t.slots, t.size * slot_bytes);
-    b->waits = 0; /* the file is written over: that is cheaper than new pages */
+    b->most_waited = b->waits > b->most_waited ? b->waits : b->most_waited;
+    b->waits = 0; /* to write over is cheaper than new pages */
 }
 
 /* ---- what threads do ---- */
@@ -631,7 +633,7 @@ API int part_before(struct part *p, const uint64_t *state, uint64_t *out)
 API void part_cancel(struct part *p) { atomic_store(&p->error, ECANCELED); }
 
 struct part_figures {
-    uint64_t fresh, steps, left, bounds, memory_bytes, on_disk;
+    uint64_t fresh, steps, left, bounds, memory_bytes, disk_bytes, on_disk;
     uint64_t logged[BUCKETS];
 };
 
@@ -641,9 +643,11 @@ API void part_figures(struct part *p, struct part_figures *f, uint64_t *covered,
     *f = (struct part_figures){.fresh = atomic_load(&p->fresh)};
     f->memory_bytes = atomic_load(&p->most_held) + part_bytes(p->tail_room) + p->options.threads * sizeof(struct hand);
     for (uint32_t i = 0; i < BUCKETS; i++) {
-        f->logged[i] = p->buckets[i].logged;
+        const struct bucket *b = &p->buckets[i];
+        f->logged[i] = b->logged;
+        f->disk_bytes += (b->logged + (b->waits > b->most_waited ? b->waits : b->most_waited)) * STATE_BYTES;
         f->left += p->to[i] - p->from[i];
-        f->on_disk |= (uint64_t)p->buckets[i].on_disk;
+        f->on_disk |= (uint64_t)b->on_disk;
     }
     for (uint32_t k = 0; k < p->options.threads; k++) {
         const struct worker *w = &p->hands[k]->worker;

@@ -37,7 +37,7 @@ class _Options(ctypes.Structure):
 
 class _Figures(ctypes.Structure):
     _fields_ = [
-        *((name, c_uint64) for name in ("fresh", "steps", "left", "bounds", "memory_bytes", "on_disk")),
+        *((name, c_uint64) for name in ("fresh", "steps", "left", "bounds", "memory_bytes", "disk_bytes", "on_disk")),
         ("logged", _Counts),
     ]
 
@@ -149,8 +149,9 @@ class Part:
         self._options.memory_bytes = memory_bytes
         self.forget_tables()
         del self._ends[levels + 1 :]
-        for log, count in zip(self._files[::2], self._ends[-1], strict=True):
+        for log, waiting, count in zip(self._files[::2], self._files[1::2], self._ends[-1], strict=True):
             os.ftruncate(log, count * self.state_bytes)
+            os.ftruncate(waiting, 0)
         files = (c_int * len(self._files))(*self._files)
         part = self._core.part_new(byref(self._options), files, _Counts(*self._ends[-1]))
         if part is None:
@@ -242,8 +243,8 @@ class Part:
         of, covered, words = self._figures()
         states = (tuple(words[i : i + self._words]) for i in range(0, len(words), self._words))
         hits = {number: state for number, state in enumerate(states) if state[0]}
-        disk = sum(os.fstat(file).st_size for file in self._files)
-        return Figures(of.fresh, of.steps, of.left, of.bounds, covered, hits, of.memory_bytes, disk, bool(of.on_disk))
+        taken = of.memory_bytes, of.disk_bytes, bool(of.on_disk)
+        return Figures(of.fresh, of.steps, of.left, of.bounds, covered, hits, *taken)
 
     def before(self, level: int, state: Words) -> Words | None:
         """The least of its states of a level that has a step to the given one. No level can be made after this, but

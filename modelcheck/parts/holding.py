@@ -113,6 +113,8 @@ class Holding:
         self._shares.append(shares)
 
     def _copy(self, level: int, shares: list[int], keepers: dict[int, int], journal: Journal | None) -> None:
+        if not keepers and journal is None:
+            return
         for first in range(0, max(shares), self._at_a_time):
             read = {
                 worker: self._call(worker, "read", level, first, self._at_a_time)

@@ -186,12 +186,16 @@ class PartedSearch:
         """Makes the next level, in rounds. While the batches of one round are under way the next round is made, and the
         one after that takes them in."""
         workers = range(len(self._team.places))
+        if len(workers) == 1:
+            while self._heard(self._team.call(0, "alone"))[0].figures.left:
+                pass
+            return
         nothing: list[list[Promise]] = [[] for _ in workers]
 
         def begun(inboxes: list[list[Promise]]) -> list[list[Promise]]:
             return [self._team.call(to, "step", *inboxes[to], results=1 + len(workers)) for to in workers]
 
-        flying = deque(begun(nothing) for _ in workers[:2])
+        flying = deque(begun(nothing) for _ in range(2))
         while True:
             promised = flying.popleft()
             rounds = self._heard([mine[0] for mine in promised])

@@ -106,6 +106,12 @@ class Worker:
         made = self.part.expand(seconds, self._batch_bytes)
         return Round(self._figures(), tuple(map(len, made))), *made
 
+    def alone(self) -> Round:
+        """Of the only worker, who waits for nobody: goes on with the level, and ends it once nothing is left."""
+        self.part.expand(ROUND_SECONDS, self._batch_bytes)
+        figures = self._figures()
+        return Round(figures) if figures.left else self.finish()
+
     def finish(self, *batches: Packed) -> Round:
         """Takes the last that others had for it, and ends the level."""
         for batch in batches:

@@ -108,3 +108,9 @@ def test_whenever_a_worker_is_lost(holding: Explorer) -> None:
     for moment in range(0, len(whole.calls), 2):
         team = Mortal("abc", lambda call, _, moment=moment: [moment % 3] if call == moment else [])
         assert ANEW not in searched(holding, team)
+
+
+def test_the_only_worker_ends_levels_by_itself_and_begins_anew_where_it_is_lost(holding: Explorer) -> None:
+    team = Mortal("a", at(("alone", 4, [0])))
+    assert ANEW in searched(holding, team)
+    assert not {"step", "finish"} & set(team.calls)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import resource
 import tempfile
 from collections.abc import Sequence
@@ -59,7 +60,7 @@ def test_time_ends_it(holding: Explorer) -> None:
 def test_it_is_cancelled_and_no_file_has_a_name(holding: Explorer, tmp_path: Path) -> None:
     def fate(call: int, _: str) -> Sequence[int]:
         assert not list(tmp_path.iterdir())
-        if call == 15:
+        if call == 8:
             search.cancel()
         return ()
 
@@ -71,6 +72,14 @@ def test_it_is_cancelled_and_no_file_has_a_name(holding: Explorer, tmp_path: Pat
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="asks Linux for what is open")
+def test_the_files_are_as_large_as_is_said(holding: Explorer, tmp_path: Path) -> None:
+    with Here(1) as team, PartedSearch(holding, Limits(memory_bytes=1), Spread(team, tmp_path)) as search:
+        search.run()
+        part = team.workers[0].part
+        assert part.figures().is_on_disk
+        assert part.figures().disk_bytes == sum(os.fstat(file).st_size for file in part._files)
+
+
 def test_all_files_are_closed(holding: Explorer, tmp_path: Path) -> None:
     with Here(1, 2) as team, PartedSearch(holding, Limits(), Spread(team, tmp_path)) as search:
         search.run()
