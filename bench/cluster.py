@@ -11,9 +11,11 @@ import os
 import statistics
 import sys
 import time
-from collections.abc import Callable, Sequence
-from contextlib import suppress
-from functools import partial
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import contextmanager, suppress
+from functools import cache, partial
+from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
@@ -37,10 +39,10 @@ from oneleader.spec.overrides import check_from
 from oneleader.spec.typecheck import load
 
 COMMAND = "python -m bench.cluster"
-NAMES = tuple(MODELS)[:2]
 WORKERS = (1, 2, 4)
 GOAL = 1.3
-"""One worker, with all processes of Ray, takes at most so many times the CPU of the search in one table."""
+"""One worker, with all processes of Ray, takes at most so many times the CPU of the search in one table; both on all
+cores, as they are by default."""
 MACHINES = (1, 3, 10, 30, 100)
 STATES = 1e11
 SMALL, LARGE = 128 << 10, 8 << 20
@@ -70,14 +72,12 @@ class Searched(msgspec.Struct, frozen=True):
     name: str
     shape: Shape
     runs: list[Run]
+    in_turns: list[list[float]]
+    """With one thread, and with all cores: for each run, the CPU of one worker against that of one table."""
+    side_by_side: list[list[float]]
 
     def by(self, workers: int, threads: int = 1) -> Run:
         return next(run for run in self.runs if (run.workers, run.threads) == (workers, threads))
-
-    @property
-    def pairs(self) -> list[tuple[Run, Run]]:
-        """One worker, and one table with as many threads."""
-        return [(run, self.by(0, run.threads)) for run in self.runs if run.workers == 1]
 
 
 class Results(msgspec.Struct, frozen=True):
@@ -116,23 +116,55 @@ def _in_one_table(explorer: Explorer, threads: int) -> tuple[Outcome, Run]:
     return outcome, Run(0, threads, seconds, seconds, 0.0, outcome.seconds, 0, 0)
 
 
-def _on_ray(explorer: Explorer, workers: int, threads: int) -> tuple[Outcome, Run]:
-    import ray
-
+@contextmanager
+def _ready(explorer: Explorer, workers: int, threads: int) -> Iterator[RayTeam]:
+    """Workers that have started, and loaded all that they need."""
     with RayTeam(workers, threads) as team:
         with PartedSearch(explorer, Limits(max_depth=3), Spread(team)) as search:
-            search.run()  # the workers have started, and loaded all that they need
-        numbers = [_ask(actor, lambda _: os.getpid()) for actor in team.actors]
-        ray.get(numbers)
-        before = _cpu_of_each()
-        with PartedSearch(explorer, Limits(), Spread(team)) as search:
-            outcome = search.run()
-        ray.get([actor.is_there.remote() for actor in team.actors])  # they have given their memory back
-        used = _cpu_since(before)
-        each = [used.pop(number) for number in ray.get(numbers)]
-    seconds, sent = sum(each) + used.pop(os.getpid()), search.traffic
-    run = Run(workers, threads, seconds, max(each), sum(used.values()), outcome.seconds, sent.batches, sent.bytes)
+            search.run()
+        yield team
+
+
+def _by(team: RayTeam, explorer: Explorer) -> tuple[Outcome, Run]:
+    import ray
+
+    numbers = ray.get([_ask(actor, lambda _: os.getpid()) for actor in team.actors])
+    before = _cpu_of_each()
+    with PartedSearch(explorer, Limits(), Spread(team)) as search:
+        outcome = search.run()
+    ray.get([actor.is_there.remote() for actor in team.actors])  # they have given their memory back
+    used = _cpu_since(before)
+    each = [used.pop(number) for number in numbers]
+    seconds, sent, threads = sum(each) + used.pop(os.getpid()), search.traffic, team.places[0].threads
+    run = Run(len(each), threads, seconds, max(each), sum(used.values()), outcome.seconds, sent.batches, sent.bytes)
     return outcome, run
+
+
+def _on_ray(explorer: Explorer, workers: int, threads: int) -> tuple[Outcome, Run]:
+    with _ready(explorer, workers, threads) as team:
+        return _by(team, explorer)
+
+
+def _side_by_side(name: str, threads: int, runs: int) -> list[float]:
+    """The CPU of one worker and its leader against that of one table, which is searched at the same time on the same
+    cores: whatever slows a machine down then slows both."""
+    import ray
+
+    cores, found = sorted(os.sched_getaffinity(0))[:threads], []
+    with ProcessPoolExecutor(1, get_context("spawn"), os.sched_setaffinity, (0, cores)) as other:
+        other.submit(_table_of, name, 0).result()
+        for _ in range(runs):
+            with _ready(_explorer(name), 1, threads) as team:
+                ray.get(_ask(team.actors[0], lambda _: os.sched_setaffinity(0, cores)))
+                table = other.submit(_table_of, name, threads)
+                found.append(_by(team, _explorer(name))[1].seconds / table.result())
+    return found
+
+
+def _table_of(name: str, threads: int) -> float:
+    """Seconds of CPU. With no threads it only gets ready."""
+    explorer = _explorer(name)
+    return threads and _in_one_table(explorer, threads)[1].seconds
 
 
 def _costs(sender: Any, receiver: Any) -> Costs:
@@ -160,12 +192,16 @@ def _costs(sender: Any, receiver: Any) -> Costs:
     return Costs(byte, small - SMALL * byte, of_leader, call)
 
 
-def _searched(name: str, runs: int) -> Searched:
+@cache
+def _explorer(name: str) -> Explorer:
     task = MODELS[name]
     protocol, _ = load(ROOT / task.spec)
     model = models_of(protocol, check_from(task.within, protocol, "row"), Options())[0]
-    explorer = compiled(in_parts(emit(model, reductions_of(model, frozenset(task.reductions)))))
-    cores = os.cpu_count() or 1
+    return compiled(in_parts(emit(model, reductions_of(model, frozenset(task.reductions)))))
+
+
+def _searched(name: str, runs: int) -> Searched:
+    explorer, cores = _explorer(name), os.cpu_count() or 1
     teams = dict.fromkeys([(0, 1), *((workers, 1) for workers in WORKERS), (0, cores), (1, cores)])
     searches = [
         partial(_on_ray, explorer, workers, threads) if workers else partial(_in_one_table, explorer, threads)
@@ -177,7 +213,15 @@ def _searched(name: str, runs: int) -> Searched:
         raise SystemExit(f"{name}: the searches do not come to the same counts")
     medians = [_median([run for _, run in some]) for some in measured]
     shape = Shape(first.levels, first.steps, 8 * explorer.emitted.layout.words, medians[1].in_all)
-    return Searched(name, shape, medians)
+    runs_of = {team: [run for _, run in some] for team, some in zip(teams, measured, strict=True)}
+    ratios = [
+        [worker.in_all / table.in_all for worker, table in zip(runs_of[1, threads], runs_of[0, threads], strict=True)]
+        for threads in (1, cores)
+    ]
+    # Ray's own processes take their CPU for as long as a search lasts: their share is that of one that runs alone.
+    with_ray = {run.threads: run.in_all / run.seconds for run in medians if run.workers == 1}
+    together = [[ratio * with_ray[threads] for ratio in _side_by_side(name, threads, runs)] for threads in (1, cores)]
+    return Searched(name, shape, medians, ratios, together)
 
 
 def _median(runs: list[Run]) -> Run:
@@ -187,7 +231,7 @@ def _median(runs: list[Run]) -> Run:
 
 def measure(runs: int) -> Results:
     with connected(LOCAL):
-        searched = [_searched(name, runs) for name in NAMES]
+        searched = [_searched(name, runs) for name in MODELS]
         with RayTeam(2, 1) as team:
             return Results(machine(), runs, _costs(*team.actors), searched)
 
@@ -211,6 +255,14 @@ def _measured(of: Results) -> str:
     return markdown_table(titles, rows)
 
 
+def _against_one_table(of: Results) -> str:
+    def spread(ratios: list[float]) -> str:
+        return f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+
+    titles = ("one worker against one table", "side by side: 1 thread", "all cores", "in turns: 1 thread", "all cores")
+    return markdown_table(titles, [(one.name, *map(spread, (*one.side_by_side, *one.in_turns))) for one in of.searched])
+
+
 def _promised(of: Results) -> str:
     rows = []
     for one in of.searched:
@@ -229,14 +281,16 @@ def shown(of: Results) -> str:
     )
     promised = f"Not measured, but computed: {STATES:,.0f} states on machines of {CORES} cores."
     runs = "One run each" if of.runs == 1 else f"Medians of {of.runs} runs"
-    return f"{runs}. {of.machine}.\n\n{_measured(of)}\n{costs}\n\n{promised}\n\n{_promised(of)}"
+    return (
+        f"{runs}. {of.machine}.\n\n{_measured(of)}\n{_against_one_table(of)}\n{costs}\n\n{promised}\n\n{_promised(of)}"
+    )
 
 
 def headline(of: Results) -> str:
     rows = [
         (
             one.name,
-            *(f"{worker.in_all / table.in_all:.2f}" for worker, table in (one.pairs[0], one.pairs[-1])),
+            *(f"{statistics.median(some):.2f}" for some in one.side_by_side),
             f"{one.by(2).in_all / one.by(1).in_all:.2f}",
             f"{one.by(2).wall / one.by(1).wall:.2f}",
         )
@@ -260,7 +314,8 @@ def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = p
     if given.document:
         document(COMMAND, shown(results), headline(results))
     tell(shown(results))
-    return int(any(worker.in_all > GOAL * table.in_all for one in results.searched for worker, table in one.pairs))
+    on_all_cores = (ratios[-1] for one in results.searched for ratios in (one.side_by_side, one.in_turns))
+    return int(any(statistics.median(ratios) > GOAL for ratios in on_all_cores))
 
 
 def results_from(text: str) -> Results:
