@@ -34,9 +34,12 @@ ROWS = {
     "production": ("production", "5 nodes, term <= 2"),
     "paxos": ("paxos", "5 nodes, promised.round <= 1"),
     "witness": ("witness", "5 nodes, term <= 2"),
+    "witness-terms": ("witness", "5 nodes, term <= 3"),
     "viewstamped": ("viewstamped", "5 replicas, round <= 0"),
     "raft_log": ("raft_log", "5 nodes, term <= 1"),
+    "raft_log-terms": ("raft_log", "5 nodes, term <= 2"),
     "members": ("members", "5 nodes, term <= 1, version <= 1"),
+    "members-terms": ("members", "5 nodes, term <= 2, version <= 1"),
     "production_members": ("production_members", "5 nodes, term <= 1, version <= 0"),
     "zookeeper_election": ("zookeeper_election", "5 servers, round <= 1, accepted_epoch <= 1"),
 }
