@@ -66,6 +66,11 @@ def futures(
             return
 
 
+def limit_of(found: Future) -> Status | None:
+    """The one that has ended its search, or a further one with higher bounds."""
+    return found.stopped or (found.stopped_later if isinstance(found, Late | Stayed) else None)
+
+
 def _told(watch: Watch, claim: Property, states: int, size: int) -> None:
     watch(Progress(states, 0, 0, size, claim.name))
 

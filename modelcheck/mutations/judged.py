@@ -14,6 +14,7 @@ from oneleader.modelcheck.differences.found import Searched
 from oneleader.modelcheck.differences.search import search
 from oneleader.modelcheck.differences.shown import shown
 from oneleader.modelcheck.differences.two import Two
+from oneleader.modelcheck.liveness.futures import limit_of
 from oneleader.modelcheck.mutations.cores import REFINES, Core
 from oneleader.modelcheck.mutations.planted import Mutation
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED, trying_no_harder
@@ -232,7 +233,7 @@ def _tried(
 def _is_cut(exploration: Exploration) -> bool:
     """Whether the memory was full."""
     status = exploration.outcome and exploration.outcome.status
-    return Status.MEMORY in (status, *(found.stopped for found in exploration.liveness))
+    return Status.MEMORY in (status, *map(limit_of, exploration.liveness))
 
 
 def _violated(verdict: Verdict) -> Noticed:
@@ -268,4 +269,4 @@ def _doubted(verdict: Verdict) -> Noticed | None:
 def _is_complete(exploration: Exploration) -> bool:
     """Whether no limit ended it."""
     searched = exploration.outcome is not None and exploration.outcome.status is Status.EXHAUSTED
-    return searched and all(found.stopped is None for found in exploration.liveness)
+    return searched and all(limit_of(found) is None for found in exploration.liveness)

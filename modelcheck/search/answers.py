@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import assert_never
 
-from oneleader.modelcheck.liveness.futures import Future
+from oneleader.modelcheck.liveness.futures import Future, limit_of
 from oneleader.modelcheck.liveness.late_outcome import Late
 from oneleader.modelcheck.liveness.leads_to_outcome import FoundLed
 from oneleader.modelcheck.liveness.recovers import Found
@@ -114,7 +114,7 @@ def with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_s
         if found.stopped is not None:
             return Answer.UNKNOWN, f"{found.claim.name}: {STOPPED[found.stopped]}"
         if isinstance(found, FoundLed | Late | Stayed) and found.holds is None:
-            later = None if isinstance(found, FoundLed) else found.stopped_later
+            later = limit_of(found)
             limit = "" if later is None else f"; with higher bounds, {STOPPED[later]}"
             return Answer.UNKNOWN, f"{found.claim.name}: {found.reason}{_bounds(found.bounds)}{limit}"
         if isinstance(found, Found) and found.cut:

@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 from oneleader.modelcheck.mutations.as_text import report
-from oneleader.modelcheck.mutations.judged import Alike, Fate, Judged, Noticed, Unnoticed
+from oneleader.modelcheck.mutations.judged import Alike, Fate, Judged, Noticed, Unnoticed, _doubted, _is_cut
 from oneleader.modelcheck.mutations.planted import planted
 from oneleader.modelcheck.mutations.survey import Survey, Surveying, Violated
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -16,6 +16,7 @@ from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.compiler import needs_compiler
+from tests.modelcheck.liveness.test_tape import TRIES
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -146,3 +147,11 @@ def test_what_is_known_is_not_explored_again() -> None:
     again = run_check(protocol, protocol.checks[0], Options(Limits()), known={0: first.explorations[0]})
     assert again.explorations[0] is first.explorations[0]
     assert again.answer is first.answer
+
+
+@pytest.mark.slow
+def test_memory_that_ends_a_search_with_higher_bounds_notices_nothing() -> None:
+    protocol, _ = check(Source("tries.elect", TRIES + "check quick: 1 client, tries <= 12\n"))
+    verdict = run_check(protocol, protocol.checks[0], Options(Limits(memory_bytes=400_000)))
+    assert "with higher bounds, the memory limit was reached" in verdict.reason
+    assert _is_cut(verdict.explorations[0]) and _doubted(verdict) is None
