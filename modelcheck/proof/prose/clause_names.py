@@ -58,7 +58,7 @@ def role_of(protocol: Protocol, clause: Arranged) -> Role:
 
 def role_of_backing(protocol: Protocol, claim: Expression) -> Role:
     """Of a clause that says what quorum stands behind one who has led, or has done something."""
-    nothing = Arranged((), (), (), None, (), (), None)
+    nothing = Arranged((), (), (), (), (), (), None)
     speaker = Speaker(protocol, nothing)
     follows = Phrase("backed by a quorum")
     match claim:

@@ -32,12 +32,12 @@ class Arranged:
     """A clause as it is said: for everything that is `opened` (a message under way, one who has led), and for processes
     that are different where `apart` says so, `concluded` follows from what is `supposed`, or, where there is nothing of
     that kind, that the pair `same` is one process. Where there is neither, the last that is opened cannot be.
-    `given` is a number, and what it is short for."""
+    `given` are numbers, and what each is short for."""
 
     used: tuple[Local, ...]
     opened: tuple[Atom, ...]
     apart: tuple[Pair, ...]
-    given: tuple[Local, Expression] | None
+    given: tuple[tuple[Local, Expression], ...]
     supposed: tuple[Supposed, ...]
     concluded: tuple[Expression, ...]
     same: Pair | None
@@ -54,16 +54,22 @@ def arranged(candidate: Candidate) -> Arranged:
         if sign or (atom.carried is None and not isinstance(atom.expression, Led))
     ]
     bound = {local for atom in opened for local in atom.variables}
-    equation = next((part for part in parts if _given(part, bound) is not None), None)
-    concluded, others = _sides(_merged([part for part in parts if part is not equation]))
+    given: dict[Local, Expression] = {}
+    rest = []
+    for part in parts:
+        if (equation := _given(part, {*bound, *given})) is None:
+            rest.append(part)
+        else:
+            given[equation[0]] = equation[1]
+    concluded, others = _sides(_merged(rest))
     supposed = [Supposed(denied(one), one if _is_affirmed(one) else None) for one in others]
     supposed.sort(key=lambda one: _oddity(one.condition))
     pairs = list(_pairs(candidate.used))
     same = None if concluded or not pairs else _same(pairs, opened)
     pairs = [pair for pair in pairs if pair is not same]
     pairs, supposed, concluded = _in_order(pairs, supposed, concluded)
-    given = _given(equation, bound) if equation is not None else None
-    return Arranged(candidate.used, tuple(opened), tuple(pairs), given, tuple(supposed), tuple(concluded), same)
+    numbers = tuple(given.items())
+    return Arranged(candidate.used, tuple(opened), tuple(pairs), numbers, tuple(supposed), tuple(concluded), same)
 
 
 def denied(expression: Expression) -> Expression:

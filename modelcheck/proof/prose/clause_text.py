@@ -97,8 +97,7 @@ class Writer:
                 bound = self.local(kind_named(variable), variable.type)
                 self.known[variable] = bound
                 self.binders.append(Quantified(Quantifier.FORALL, bound, Everyone(SetType(variable.type)), true))
-        if clause.given is not None:
-            number, what = clause.given
+        for number, what in clause.given:
             self.known[number] = replaced(what, self.known)
         self.matches = [replaced(one, self.known) for one in self.matches]
         concluded = self.concluded(clause)

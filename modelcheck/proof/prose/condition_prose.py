@@ -107,8 +107,8 @@ class Speaker:
                 return f"{self.whose(process)} {words(variable)}"
             case Entry(Read(process, variable), Local() as key):
                 return f"{self.whose(process)} {words(variable)} of {self.whom(key, process)}"
-            case Local() if self.clause.given is not None and expression == self.clause.given[0]:
-                return self.place(self.clause.given[1])
+            case Local() if expression in dict(self.clause.given):
+                return self.place(dict(self.clause.given)[expression])
             case Local() if expression in self.numbers:
                 return self.numbers[expression]
             case _:
@@ -238,9 +238,8 @@ class Speaker:
     # Conditions ------------------------------------------------------------------------------------------------------
 
     def condition(self, condition: Expression) -> Phrase:
-        if self.clause.given is not None and not isinstance(condition, Underway | Led):
-            number, what = self.clause.given
-            condition = replaced(condition, {number: what})
+        if self.clause.given and not isinstance(condition, Underway | Led):
+            condition = replaced(condition, dict(self.clause.given))
         return self.plain(condition)
 
     def leading(self, condition: Expression, *, affirmed: bool) -> Phrase:
@@ -379,8 +378,7 @@ def _subject(clause: Arranged) -> Local | None:
     for atom in clause.opened:
         return atom.variables[0]
     conditions = [one.condition for one in clause.supposed] + list(clause.concluded)
-    if clause.given is not None:
-        conditions.append(clause.given[1])
+    conditions += (what for _, what in clause.given)
     used = [one for one in clause.used if isinstance(one.type, ProcessType)]
     for condition in conditions:
         owners = [part.process for part in nodes(condition) if isinstance(part, Read)]

@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.prove import with_clauses
 from oneleader.modelcheck.proof.scope import setting_of, singletons
 from oneleader.modelcheck.semantics.evaluate import evaluate, scope_of
 from oneleader.modelcheck.semantics.model import Model, State
-from oneleader.spec.protocol import Expression, Protocol
+from oneleader.spec.protocol import Compare, Expression, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -237,6 +237,18 @@ def test_any_clause_means_the_same_when_it_is_written(name: str, seed: int) -> N
     usable = tuple(shape for shape in shapes(name) if shape.atoms)
     setting = setting_of(loaded(name), dice.choice([1, 2, 3]))
     means_the_same(setting, drawn_clauses(usable, dice, 12), states_for(setting, dice, 6))
+
+
+def test_two_numbers_may_each_be_short_for_something() -> None:
+    shape = next(one for one in shapes_of(loaded("raft"), frozenset(), 1) if len(one.numbers) == 2)
+    equations = {
+        atom.expression.left: index
+        for index, atom in enumerate(shape.atoms)
+        if atom.binds and isinstance(atom.expression, Compare)
+    }
+    clause = Candidate(shape, tuple(sorted((equations[number], False) for number in shape.numbers)))
+    setting = setting_of(loaded("raft"), 2)
+    means_the_same(setting, [clause], states_for(setting, random.Random(1), 3))
 
 
 @drawn
