@@ -155,6 +155,7 @@ def test_every_shipped_spec_is_emitted_and_loads(path: Path) -> None:
 @pytest.mark.slow
 def test_mypy_accepts_what_is_emitted(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "runtime", tmp_path / "oneleader" / "runtime", ignore=shutil.ignore_patterns("__pycache__"))
+    (tmp_path / "oneleader" / "__init__.py").touch()  # or the runtime is there twice, under two names
     for path in (*SHIPPED, *BROKEN):
         folder = tmp_path / f"of_{path.stem}"
         folder.mkdir()
