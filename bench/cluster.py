@@ -41,8 +41,7 @@ from oneleader.spec.typecheck import load
 COMMAND = "python -m bench.cluster"
 WORKERS = (1, 2, 4)
 GOAL = 1.3
-"""One worker, with all processes of Ray, takes at most so many times the CPU of the search in one table; both on all
-cores, as they are by default."""
+"""One worker, with all processes of Ray, takes at most so many times the CPU of the search in one table."""
 MACHINES = (1, 3, 10, 30, 100)
 STATES = 1e11
 SMALL, LARGE = 128 << 10, 8 << 20
@@ -314,8 +313,8 @@ def main(arguments: Sequence[str] | None = None, tell: Callable[[str], None] = p
     if given.document:
         document(COMMAND, shown(results), headline(results))
     tell(shown(results))
-    on_all_cores = (ratios[-1] for one in results.searched for ratios in (one.side_by_side, one.in_turns))
-    return int(any(statistics.median(ratios) > GOAL for ratios in on_all_cores))
+    every = (ratios for one in results.searched for ratios in (*one.side_by_side, *one.in_turns))
+    return int(any(statistics.median(ratios) > GOAL for ratios in every))
 
 
 def results_from(text: str) -> Results:

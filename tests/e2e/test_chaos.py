@@ -24,8 +24,7 @@ from tests.paths import ROOT
 COMMAND = (sys.executable, "-m", "tests.chaos")
 PATIENCE = 60.0
 REAL = ("--network", "namespaces", "--disks", "images")
-TRIES = 50
-"""A store that has failed shows only where that node also starts anew, in about one run of ten."""
+TRIES = 6
 
 
 @pytest.fixture

@@ -265,20 +265,21 @@ def test_who_was_away_while_all_whom_it_knew_have_gone_finds_the_others(
 def test_an_older_copy_of_a_state_stays_out(tmp_path: Path) -> None:
     with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
         state, copies, token = tmp_path / "node1.state", list[bytes](), -1
-        for _ in range(3):  # a leader that stops hands over: the first copy may have the second term already
+        for _ in range(2):
             _, token = eventually(lambda above=token: cluster.leader(above), "a leader")
             for number in (1, 2, 3):
                 eventually(lambda n=number: (cluster.status(n) or {}).get("leader"), "a node that follows")
+            running = state.read_bytes()  # a leader that stops hands over: after that, it may have the next term
             assert cluster.stop() == [0, 0, 0]
-            copies.append(state.read_bytes())
-            if len(copies) == 3:
+            copies.append(state.read_bytes() if copies else running)
+            if len(copies) == 2:
                 state.write_bytes(copies[0])
             for number in (1, 2, 3):
                 cluster.start(number)
         assert "this is an older copy" in stays_out(cluster, 1)
         eventually(lambda: cluster.leader(token), "a leader of the others")
         cluster.kill(1)
-        state.write_bytes(copies[-1])
+        state.write_bytes(copies[1])
         cluster.start(1)
         eventually(lambda: (cluster.status(1) or {}).get("leader"), "a node that takes part again")
         assert (cluster.status(1) or {})["failure"] is None

@@ -216,7 +216,10 @@ def test_a_folder_is_of_one_spec_version_and_command_and_options_are_told_apart(
     def refusal(*asked: str) -> str:
         done = commands.resumed(*asked)
         assert (done.status, done.shown) == (BAD_INPUT, "")
+        assert "goes on from there" not in done.told
         return done.told
+
+    assert "--on" in refusal(*SIMULATE, "--on", "nowhere")
 
     assert "of another spec" in refusal("simulate", str(changed))
     assert "of another command than `bmc`" in refusal("bmc", "raft")

@@ -11,7 +11,8 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.liveness.futures import Keeping, futures
-from oneleader.modelcheck.liveness.packed_graph import Graph
+from oneleader.modelcheck.liveness.packed_graph import Graph, reductions_for
+from oneleader.modelcheck.liveness.tape import taped
 from oneleader.modelcheck.search.answers import with_futures
 from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.search.verdict import Answer
@@ -64,6 +65,13 @@ def test_a_file_that_lacks_the_last_steps_is_told(folder: str, why: str, tmp_pat
     assert early.stopped is Status.TIME and replace(found, seconds=0) == replace(whole, seconds=0)
     (remark,) = said
     assert remark.startswith("a_leader_emerges: its last steps could not be kept in") and remark.endswith(why)
+
+
+def test_with_a_file_the_reductions_do_not_depend_on_time(tmp_path: Path) -> None:
+    of, hurried = model(RAFT, "3 nodes, term <= 2"), Limits(seconds=1e-9)
+    assert reductions_for(of, ALL, hurried).left_out
+    with taped(tmp_path / "tape", hurried.seconds, pytest.fail):
+        assert not reductions_for(of, ALL, hurried).left_out
 
 
 GRID = """
