@@ -25,6 +25,7 @@ from random import Random
 
 from tests.chaos.changing import Changing
 from tests.chaos.disks import Images, Limits, NoImages, Sound
+from tests.chaos.failed_vote import fail_a_vote
 from tests.chaos.faults import Disks, Network
 from tests.chaos.judgement import Figures, judged
 from tests.chaos.leftovers import remove_leftovers, run_name
@@ -115,6 +116,8 @@ async def suffer(request: Request) -> World:
             try:
                 await world.open()
                 await world.suffer(request.seconds, stop)
+                if not (request.members or stop.is_set() or world.problems):
+                    await fail_a_vote(world)
             finally:
                 await world.close()
     return world

@@ -110,8 +110,13 @@ class Images:
         return node in self.pulled
 
     def faults(self) -> list[Fault]:
-        found = [Fault("disk filled", 2, self._fill)]
-        return [*found, Fault("disk pulled", 1, self._pull)] if "ext4" in self.kinds else found
+        found = [Fault("disk filled", 2, lambda: self._fill(self.random.randrange(self.count)))]
+        if pulled := [node for node, kind in enumerate(self.kinds) if kind == "ext4"]:
+            found.append(Fault("disk pulled", 1, lambda: self._pull(self.random.choice(pulled))))
+        return found
+
+    async def fail(self, node: int) -> bool:
+        return await (self._pull if self.kinds[node] == "ext4" else self._fill)(node)
 
     def mend(self) -> None:
         for node in sorted(self.full - self.pulled):
@@ -130,8 +135,7 @@ class Images:
     def _mount(self, node: int) -> None:
         _run("mount", "-o", "loop", str(self._image(node)), str(self._disk(node)))
 
-    async def _fill(self) -> bool:
-        node = self.random.randrange(self.count)
+    async def _fill(self, node: int) -> bool:
         if node in self.full or node in self.pulled:
             return False
         self.full.add(node)
@@ -139,8 +143,7 @@ class Images:
         await asyncio.to_thread(_write, self._disk(node) / BALLAST, 2 * ROOM)
         return True
 
-    async def _pull(self) -> bool:
-        node = self.random.choice([node for node, kind in enumerate(self.kinds) if kind == "ext4"])
+    async def _pull(self, node: int) -> bool:
         if node in self.pulled:
             return False
         self.pulled.add(node)
@@ -203,8 +206,10 @@ class Limits:
         pass
 
     async def _forbid(self) -> bool:
-        node = self.random.choice(list(self.running)) if self.running else None
-        if node is None or node in self.full:
+        return bool(self.running) and await self.fail(self.random.choice(list(self.running)))
+
+    async def fail(self, node: int) -> bool:
+        if node not in self.running or node in self.full:
             return False
         self.full.add(node)
         self.failed.add(node)
@@ -242,6 +247,9 @@ class Sound:
 
     def faults(self) -> list[Fault]:
         return []
+
+    async def fail(self, node: int) -> bool:
+        return False
 
     def mend(self) -> None:
         pass

@@ -90,6 +90,10 @@ class Disks(Protocol):
 
     def faults(self) -> list[Fault]: ...
 
+    async def fail(self, node: int) -> bool:
+        """Lets the next store of a running node fail, if that can be done."""
+        ...
+
     def mend(self) -> None:
         """Makes room on all disks."""
 

@@ -82,7 +82,7 @@ def _judge_leaders(world: World, found: Figures, owners: dict[int, str]) -> None
     members: set[frozenset[int]] = set()
     for trace in _traces(world):
         led: set[int] = set()
-        for state in _states(trace):
+        for state in states_in(trace):
             members.add(frozenset(state.members))
             if state.role == "leader" and state.term not in led:
                 led.add(state.term)
@@ -96,7 +96,7 @@ def _traces(world: World) -> list[Path]:
     return [path for path in sorted(world.folder.glob("*.ndjson")) if path.stat().st_size]
 
 
-def _states(trace: Path) -> Iterator[_State]:
+def states_in(trace: Path) -> Iterator[_State]:
     decode = msgspec.json.Decoder(_Line).decode
     with trace.open("rb") as file:
         for line in file:
