@@ -5,6 +5,9 @@
  * table of them, too, and knows at once what is new. After that, what steps lead to waits in a second file and is held
  * against the log later, all in one pass. States are compared whole either way.
  *
+ * While all buckets have tables, the new states of a level also go to one file, in the order in which steps led to
+ * them, and are expanded from there: states that follow each other are then alike, and the processor foresees more.
+ *
  * On its way to a bucket a state has `seen` of emit() in the place of OCCUPIED. */
 #include <errno.h>
 #include <unistd.h>
@@ -33,6 +36,14 @@ struct bucket {
     uint64_t tail_count, *tail; /* the end of the log, not yet written */
 };
 
+/* A file with states of one level in the order of their arrival. It is written over two levels later. */
+struct order {
+    int file;
+    _Atomic uint64_t count;
+    _Atomic int has_gaps; /* the logs do as well, so that is no reason to end a search */
+    uint64_t most;
+};
+
 struct outbox {
     uint64_t *states;
     uint64_t count, room;
@@ -42,8 +53,12 @@ struct hand {
     struct worker worker; /* first: a model knows no more of a thread */
     struct outbox *outboxes;
     uint64_t sent;
-    uint32_t counts[BUCKETS];
-    uint64_t buffers[BUCKETS][BUFFERED * MODEL_WORDS];
+    uint32_t first_bucket; /* so that threads do not queue for the same ones */
+    uint32_t arrived, counts[BUCKETS];
+    uint16_t arrivals[BUCKETS * BUFFERED]; /* places in the buffers, in the order in which they were filled */
+    uint8_t is_new[BUCKETS * BUFFERED];
+    uint64_t buffers[BUCKETS * BUFFERED * MODEL_WORDS];
+    uint64_t gathered[EXPANDED * MODEL_WORDS];
     uint64_t piece[PIECE * MODEL_WORDS];
 };
 
@@ -61,8 +76,11 @@ struct part {
     _Atomic int error; /* an errno */
     struct bucket buckets[BUCKETS];
     struct hand *hands[MAX_THREADS];
+    struct order orders[2], *making;
     /* what the threads are at */
     uint64_t from[BUCKETS], to[BUCKETS];
+    struct order *in_order; /* has the same states as those stretches of the logs; or null */
+    uint64_t expanded;      /* of those */
     _Atomic uint64_t next;
     const uint64_t *given;
     uint64_t given_count, quota;
@@ -88,22 +106,29 @@ static void part_fails(struct part *p, int error)
 
 /* ---- files ---- */
 
-static int transfer(struct part *p, int writes, int file, uint64_t *states, uint64_t first, uint64_t count)
+/* Returns an errno, or 0. */
+static int try_transfer(int writes, int file, uint64_t *states, uint64_t first, uint64_t count)
 {
     char *bytes = (char *)states;
     for (uint64_t at = first * STATE_BYTES, left = count * STATE_BYTES; left;) {
         const ssize_t done = writes ? pwrite(file, bytes, left, (off_t)at) : pread(file, bytes, left, (off_t)at);
         if (done < 0 && errno == EINTR)
             continue;
-        if (done <= 0) {
-            part_fails(p, done < 0 ? errno : EIO);
-            return 0;
-        }
+        if (done <= 0)
+            return done < 0 ? errno : EIO;
         bytes += done;
         at += (uint64_t)done;
         left -= (uint64_t)done;
     }
-    return 1;
+    return 0;
+}
+
+static int transfer(struct part *p, int writes, int file, uint64_t *states, uint64_t first, uint64_t count)
+{
+    const int error = try_transfer(writes, file, states, first, count);
+    if (error)
+        part_fails(p, error);
+    return !error;
 }
 
 /* Reads a piece of a file that has so many states. Returns how many it has got: none at the end, or where all ends. */
@@ -217,10 +242,10 @@ static void bucket_reserve(struct part *p, struct bucket *b, uint64_t more)
     b->table = t;
 }
 
-/* Adds states that are on their way, at most BUFFERED. Those that are new are moved to the front, and counted. */
-static uint64_t table_add_all(struct table *t, uint64_t *states, uint64_t count)
+/* Adds states that are on their way, at most BUFFERED, and says of each whether it is new. */
+static void table_add_all(struct table *t, const uint64_t *states, uint64_t count, uint8_t *is_new)
 {
-    uint64_t homes[BUFFERED], state[MODEL_WORDS], fresh = 0;
+    uint64_t homes[BUFFERED], state[MODEL_WORDS];
     for (uint64_t i = 0; i < count + AHEAD; i++) {
         if (i < count) {
             copy_state(state, states + i * MODEL_WORDS);
@@ -230,14 +255,11 @@ static uint64_t table_add_all(struct table *t, uint64_t *states, uint64_t count)
             __builtin_prefetch(t->slots + homes[i] * MODEL_WORDS + LINE_WORDS, 1);
         }
         if (i >= AHEAD) {
-            const uint64_t *const next = states + (i - AHEAD) * MODEL_WORDS;
-            copy_state(state, next);
+            copy_state(state, states + (i - AHEAD) * MODEL_WORDS);
             state[0] |= OCCUPIED;
-            if (table_add(t, state, homes[i - AHEAD]))
-                copy_state(states + fresh++ * MODEL_WORDS, next);
+            is_new[i - AHEAD] = (uint8_t)table_add(t, state, homes[i - AHEAD]);
         }
     }
-    return fresh;
 }
 
 /* ---- the way of a state ---- */
@@ -246,25 +268,59 @@ static void buffer_flush(struct hand *h, uint32_t number)
 {
     struct part *p = part_of(h);
     struct bucket *b = &p->buckets[number];
-    uint64_t *const states = h->buffers[number], state[MODEL_WORDS], fresh = 0;
+    uint64_t *const states = h->buffers + number * BUFFERED * MODEL_WORDS, state[MODEL_WORDS], fresh = 0;
+    uint8_t *const is_new = h->is_new + number * BUFFERED;
+    uint16_t places[BUFFERED];
     const uint64_t count = h->counts[number];
     h->counts[number] = 0;
     pthread_mutex_lock(&b->mutex);
     bucket_reserve(p, b, count);
-    if (!b->on_disk)
-        fresh = table_add_all(&b->table, states, count);
-    else if (transfer(p, 1, b->waiting, states, b->waits, count))
-        b->waits += count;
+    if (b->on_disk) {
+        memset(is_new, 0, count);
+        if (transfer(p, 1, b->waiting, states, b->waits, count))
+            b->waits += count;
+    } else {
+        table_add_all(&b->table, states, count, is_new);
+        for (uint64_t i = 0; i < count; i++) {
+            places[fresh] = (uint16_t)i;
+            fresh += is_new[i];
+        }
+    }
     for (uint64_t i = 0; i < fresh; i++) {
-        copy_state(state, states + i * MODEL_WORDS);
+        copy_state(state, states + places[i] * MODEL_WORDS);
         state[0] |= OCCUPIED;
         log_add(p, b, state);
     }
     pthread_mutex_unlock(&b->mutex);
+}
+
+/* Empties all buffers of a thread, and looks at what was new in the order of its arrival. */
+static void hand_empty(struct hand *h)
+{
+    struct part *p = part_of(h);
+    for (uint32_t i = 0; i < BUCKETS; i++)
+        if (h->counts[(h->first_bucket + i) % BUCKETS])
+            buffer_flush(h, (h->first_bucket + i) % BUCKETS);
+    uint64_t fresh = 0;
+    for (uint32_t i = 0; i < h->arrived; i++) {
+        const uint16_t place = h->arrivals[fresh] = h->arrivals[i];
+        fresh += h->is_new[place];
+    }
+    h->arrived = 0;
     atomic_fetch_add_explicit(&p->fresh, fresh, memory_order_relaxed);
-    for (uint64_t i = 0; i < fresh; i++)
-        if (states[i * MODEL_WORDS] & OCCUPIED)
-            model_check(&h->worker, states + i * MODEL_WORDS);
+    const uint64_t at = atomic_fetch_add_explicit(&p->making->count, fresh, memory_order_relaxed);
+    for (uint64_t first = 0; first < fresh; first += EXPANDED) {
+        const uint64_t count = lesser(fresh - first, EXPANDED);
+        for (uint64_t i = 0; i < count; i++)
+            copy_state(h->gathered + i * MODEL_WORDS, h->buffers + h->arrivals[first + i] * MODEL_WORDS);
+        for (uint64_t *state = h->gathered; state < h->gathered + count * MODEL_WORDS; state += MODEL_WORDS) {
+            if (state[0] & OCCUPIED)
+                model_check(&h->worker, state);
+            state[0] |= OCCUPIED;
+        }
+        if (!p->making->has_gaps && try_transfer(1, p->making->file, h->gathered, at + first, count))
+            p->making->has_gaps = 1;
+    }
 }
 
 static inline void put(uint64_t *to, const uint64_t *state, uint64_t seen)
@@ -275,10 +331,11 @@ static inline void put(uint64_t *to, const uint64_t *state, uint64_t seen)
 
 static inline void to_bucket(struct hand *h, const uint64_t *state, uint64_t hash, uint64_t seen)
 {
-    const uint32_t number = bucket_of(hash);
-    put(h->buffers[number] + h->counts[number] * MODEL_WORDS, state, seen);
+    const uint32_t number = bucket_of(hash), place = number * BUFFERED + h->counts[number];
+    put(h->buffers + place * MODEL_WORDS, state, seen);
+    h->arrivals[h->arrived++] = (uint16_t)place;
     if (++h->counts[number] == BUFFERED)
-        buffer_flush(h, number);
+        hand_empty(h);
 }
 
 static inline void to_outbox(struct hand *h, struct outbox *o, const uint64_t *state, uint64_t seen)
@@ -345,7 +402,8 @@ static void bucket_settle(struct hand *h, struct bucket *b)
                 break;
             for (uint64_t i = 0; i < count; i += BUFFERED) {
                 uint64_t *state = h->piece + i * MODEL_WORDS;
-                for (uint64_t n = table_add_all(&t, state, lesser(count - i, BUFFERED)); n; n--, state += MODEL_WORDS) {
+                table_add_all(&t, state, lesser(count - i, BUFFERED), h->is_new);
+                for (uint64_t k = 0; k < lesser(count - i, BUFFERED); k++, state += MODEL_WORDS) {
                     state[0] |= OCCUPIED;
                     const uint64_t bit = home_slot(hash_state(state) << BUCKET_BITS, 8 * t.size);
                     filter[bit / 8] |= (uint8_t)(1 << bit % 8);
@@ -375,6 +433,36 @@ static void bucket_settle(struct hand *h, struct bucket *b)
 
 /* ---- what threads do ---- */
 
+static uint64_t left_in_logs(const struct part *p)
+{
+    uint64_t left = 0;
+    for (uint32_t i = 0; i < BUCKETS; i++)
+        left += p->to[i] - p->from[i];
+    return left;
+}
+
+/* Reads the next states that are to be expanded. Returns how many: none at the end. */
+static uint64_t piece_to_expand(struct hand *h)
+{
+    struct part *p = part_of(h);
+    uint64_t first = 0, end = 0;
+    int file = -1;
+    pthread_mutex_lock(&p->search.mutex);
+    while (!p->in_order && p->next < BUCKETS && p->from[p->next] == p->to[p->next])
+        p->next++;
+    if (p->in_order) {
+        file = p->in_order->file;
+        first = p->expanded;
+        end = p->expanded = lesser(first + EXPANDED, p->in_order->count);
+    } else if (p->next < BUCKETS) {
+        file = p->buckets[p->next].log;
+        first = p->from[p->next];
+        end = p->from[p->next] = lesser(first + EXPANDED, p->to[p->next]);
+    }
+    pthread_mutex_unlock(&p->search.mutex);
+    return piece_read(h, file, first, end);
+}
+
 static void *hand_expand(void *argument)
 {
     struct hand *h = argument;
@@ -382,15 +470,10 @@ static void *hand_expand(void *argument)
     struct worker *w = &h->worker;
     const int looks_back = p->search.pass == pass_by;
     do {
-        pthread_mutex_lock(&p->search.mutex);
-        while (p->next < BUCKETS && p->from[p->next] == p->to[p->next])
-            p->next++;
-        const uint64_t number = p->next, first = number < BUCKETS ? p->from[number] : 0;
-        const uint64_t end = number < BUCKETS ? (p->from[number] = lesser(first + EXPANDED, p->to[number])) : 0;
-        pthread_mutex_unlock(&p->search.mutex);
-        if (first == end || !piece_read(h, p->buckets[number].log, first, end))
+        const uint64_t count = piece_to_expand(h);
+        if (!count)
             break;
-        for (uint64_t i = 0; i < end - first; i++) {
+        for (uint64_t i = 0; i < count; i++) {
             w->source = h->piece + i * MODEL_WORDS;
             model_expand(w, w->source);
             if (looks_back)
@@ -418,14 +501,9 @@ static void *hand_take(void *argument)
 
 static void *hand_flush(void *argument)
 {
-    struct hand *h = argument;
-    struct part *p = part_of(h);
+    struct part *p = part_of(argument);
     for (uint64_t k; (k = atomic_fetch_add(&p->next, 1)) < p->options.threads;)
-        for (uint32_t i = 0; i < BUCKETS; i++) {
-            const uint32_t number = (uint32_t)(i + k * BUCKETS / p->options.threads) % BUCKETS;
-            if (p->hands[k]->counts[number])
-                buffer_flush(p->hands[k], number);
-        }
+        hand_empty(p->hands[k]);
     return NULL;
 }
 
@@ -453,7 +531,7 @@ static void *hand_load(void *argument)
         bucket_reserve(p, b, b->logged);
         for (uint64_t at = 0, count; !b->on_disk && (count = piece_read(h, b->log, at, b->logged)); at += count)
             for (uint64_t i = 0; i < count; i += BUFFERED)
-                table_add_all(&b->table, h->piece + i * MODEL_WORDS, lesser(count - i, BUFFERED));
+                table_add_all(&b->table, h->piece + i * MODEL_WORDS, lesser(count - i, BUFFERED), h->is_new);
     }
     return NULL;
 }
@@ -490,7 +568,7 @@ API void part_free(struct part *p)
     free(p);
 }
 
-/* `files` are two for each bucket, and `logged` is how many states the first of them has. */
+/* `files` are two for each bucket and two more, and `logged` is how many states the first of each bucket has. */
 API struct part *part_new(const struct part_options *options, const int *files, const uint64_t *logged)
 {
     const uint64_t memory = options->memory_bytes ? options->memory_bytes : UINT64_MAX / 2;
@@ -504,6 +582,9 @@ API struct part *part_new(const struct part_options *options, const int *files, 
     p->options.threads = (uint32_t)lesser(lesser(options->threads, MAX_THREADS), afforded > 2 ? afforded : 2);
     p->room = memory - lesser(part_bytes(tail_room) + p->options.threads * sizeof(struct hand), memory - memory / 4);
     p->search.mode = PASS;
+    p->orders[0].file = files[2 * BUCKETS];
+    p->orders[1].file = files[2 * BUCKETS + 1];
+    p->making = p->orders;
     pthread_mutex_init(&p->search.mutex, NULL);
     for (uint32_t i = 0; i < BUCKETS; i++) {
         struct bucket *b = &p->buckets[i];
@@ -519,6 +600,7 @@ API struct part *part_new(const struct part_options *options, const int *files, 
             part_free(p);
             return NULL;
         }
+        h->first_bucket = k * BUCKETS / p->options.threads;
         h->worker.search = &p->search;
         h->worker.slots = h->piece; /* for emit() to fetch */
     }
@@ -559,6 +641,14 @@ API void part_level(struct part *p, const uint64_t *from, const uint64_t *to)
 {
     memcpy(p->from, from, sizeof p->from);
     memcpy(p->to, to, sizeof p->to);
+    struct order *const made = p->making;
+    made->most = made->count > made->most ? made->count : made->most;
+    /* It lacks what was restored, and what was found to be new on disk. */
+    p->in_order = !made->has_gaps && made->count == left_in_logs(p) ? made : NULL;
+    p->expanded = 0;
+    p->making = &p->orders[made == p->orders];
+    p->making->count = 0;
+    p->making->has_gaps = 0;
     atomic_store(&p->fresh, 0);
     for (uint32_t k = 0; k < p->options.threads; k++) {
         p->hands[k]->worker.steps = 0;
@@ -621,6 +711,7 @@ API int part_before(struct part *p, const uint64_t *state, uint64_t *out)
     if (error != ECANCELED)
         atomic_compare_exchange_strong(&p->error, &error, 0);
     p->search.pass = pass_by;
+    p->in_order = NULL; /* it is of the last level */
     p->given = state;
     p->has_least = 0;
     error = all_hands(p, hand_expand);
@@ -642,11 +733,13 @@ API void part_figures(struct part *p, struct part_figures *f, uint64_t *covered,
 {
     *f = (struct part_figures){.fresh = atomic_load(&p->fresh)};
     f->memory_bytes = atomic_load(&p->most_held) + part_bytes(p->tail_room) + p->options.threads * sizeof(struct hand);
+    f->left = left_in_logs(p) - p->expanded;
+    for (const struct order *o = p->orders; o < p->orders + 2; o++)
+        f->disk_bytes += (o->count > o->most ? o->count : o->most) * STATE_BYTES;
     for (uint32_t i = 0; i < BUCKETS; i++) {
         const struct bucket *b = &p->buckets[i];
         f->logged[i] = b->logged;
         f->disk_bytes += (b->logged + (b->waits > b->most_waited ? b->waits : b->most_waited)) * STATE_BYTES;
-        f->left += p->to[i] - p->from[i];
         f->on_disk |= (uint64_t)b->on_disk;
     }
     for (uint32_t k = 0; k < p->options.threads; k++) {

@@ -123,8 +123,9 @@ class Part:
         with ExitStack() as stack:
             self._files = [
                 stack.enter_context(tempfile.TemporaryFile(buffering=0, dir=folder)).fileno()
-                for _ in range(2 * BUCKETS)
+                for _ in range(2 * BUCKETS + 2)
             ]
+            self._logs = self._files[: 2 * BUCKETS : 2]
             self._opened = stack.pop_all()
 
     def close(self) -> None:
@@ -149,9 +150,9 @@ class Part:
         self._options.memory_bytes = memory_bytes
         self.forget_tables()
         del self._ends[levels + 1 :]
-        for log, waiting, count in zip(self._files[::2], self._files[1::2], self._ends[-1], strict=True):
-            os.ftruncate(log, count * self.state_bytes)
-            os.ftruncate(waiting, 0)
+        counts = dict(zip(self._logs, self._ends[-1], strict=True))
+        for file in self._files:
+            os.ftruncate(file, counts.get(file, 0) * self.state_bytes)
         files = (c_int * len(self._files))(*self._files)
         part = self._core.part_new(byref(self._options), files, _Counts(*self._ends[-1]))
         if part is None:
@@ -173,7 +174,7 @@ class Part:
         """So many states of a level, or as many as there are, for `restore`."""
         there = max(sum(self._ends[level + 1]) - sum(self._ends[level]) - first, 0)
         states, at = _room_for(min(count, there) * self.state_bytes), 0
-        for log, begin, end in zip(self._files[::2], self._ends[level], self._ends[level + 1], strict=True):
+        for log, begin, end in zip(self._logs, self._ends[level], self._ends[level + 1], strict=True):
             skipped = min(first, end - begin)
             taken = min(count, end - begin - skipped)
             first, count = first - skipped, count - taken

@@ -72,11 +72,12 @@ def test_it_is_cancelled_and_no_file_has_a_name(holding: Explorer, tmp_path: Pat
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="asks Linux for what is open")
-def test_the_files_are_as_large_as_is_said(holding: Explorer, tmp_path: Path) -> None:
-    with Here(1) as team, PartedSearch(holding, Limits(memory_bytes=1), Spread(team, tmp_path)) as search:
+@pytest.mark.parametrize("memory", [0, 1])
+def test_the_files_are_as_large_as_is_said(holding: Explorer, tmp_path: Path, memory: int) -> None:
+    with Here(1) as team, PartedSearch(holding, Limits(memory_bytes=memory), Spread(team, tmp_path)) as search:
         search.run()
         part = team.workers[0].part
-        assert part.figures().is_on_disk
+        assert part.figures().is_on_disk == bool(memory)
         assert part.figures().disk_bytes == sum(os.fstat(file).st_size for file in part._files)
 
 
@@ -121,6 +122,19 @@ def test_a_full_disk_ends_it_and_what_was_found_is_shown(holding: Explorer, memo
         assert outcome.levels[:-1] == whole.levels[: outcome.depth]
         assert outcome.hits
         assert search.trace(outcome.hits[0]) == ways[whole.hits.index(outcome.hits[0])]
+
+
+def test_it_does_without_the_order_of_a_level_that_cannot_be_written(holding: Explorer) -> None:
+    whole, _ = in_one_table(holding, Limits())
+    before = resource.getrlimit(resource.RLIMIT_FSIZE)
+    with Here(2) as team, PartedSearch(holding, Limits(), Spread(team)) as search:
+        room = max(whole.levels) // 2  # for all states of a bucket, and not for those of the largest levels
+        resource.setrlimit(resource.RLIMIT_FSIZE, (room * 8 * holding.emitted.layout.words, before[1]))
+        try:
+            outcome = search.run()
+        finally:
+            resource.setrlimit(resource.RLIMIT_FSIZE, before)
+    assert (outcome.status, outcome.levels, outcome.steps) == (Status.EXHAUSTED, whole.levels, whole.steps)
 
 
 def test_a_folder_that_is_not_there(holding: Explorer, tmp_path: Path) -> None:
