@@ -1,7 +1,7 @@
 /* What a process can do and come back from, it does at once: all is sent that it sends on such circles, and it holds
  * the least of all that lie on them. The state is then one that can be reached, and stands for all that it stood for. */
 
-static inline void step_circled(struct graph *g, const uint64_t *rows)
+static inline void step_circled(struct graph *g, const uint64_t *rows, int may_leave)
 {
     const uint32_t p = g->process;
     const struct held *first = &g->held[0];
@@ -9,7 +9,7 @@ static inline void step_circled(struct graph *g, const uint64_t *rows)
     uint64_t row[LOCAL_WORDS], leaves = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
     for (int i = 0; i < WORDS_OF(p); i++) {
         row[i] = (sending[i] & ~sent[i]) | (first->row[i] & sent[i]);
-        leaves |= (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
+        leaves |= may_leave ? 0 : (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
     }
     if (leaves)
         return;
@@ -19,8 +19,8 @@ static inline void step_circled(struct graph *g, const uint64_t *rows)
 
 static inline void step_ahead(struct worker *w, const uint64_t *rows)
 {
-    if (w->ahead.is_circling)
-        step_circled(&w->ahead.circled, rows);
+    if (w->ahead.doing != FOLLOWING)
+        step_circled(&w->ahead.circled, rows, w->ahead.doing == DETOURS);
     else
         step_followed(&w->ahead, rows);
 }
@@ -57,6 +57,26 @@ static void way_between(const struct graph *g, uint32_t from, uint32_t to, uint6
     }
 }
 
+static inline int sends_news(const struct graph *g, const struct move *m, const uint64_t *rows)
+{
+    const uint32_t p = g->process;
+    uint64_t news = 0;
+    for (int i = 0; i < WORDS_OF(p); i++)
+        news |= g->held[m->sending].row[i] & ~rows[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
+    return news != 0;
+}
+
+/* Takes a move, after those that lead to it if there is a way to be written. Returns where that ends. */
+static inline uint32_t way_by(const struct graph *g, uint32_t at, const struct move *m, uint64_t *rows, struct way *way)
+{
+    if (way)
+        way_between(g, at, m->from, rows, way);
+    row_take(rows, g->process, g->held[m->sending].row);
+    if (way)
+        way_add(way, rows);
+    return m->to;
+}
+
 static inline int row_less(uint32_t p, const uint64_t *one, const uint64_t *other)
 {
     for (int i = 0; i < WORDS_OF(p); i++)
@@ -72,26 +92,17 @@ static void circle_round(struct worker *w, uint32_t p, const uint64_t *given, ui
     struct graph *g = &w->ahead.circled;
     uint32_t back[MOST_HELD], least = 0, at = 0;
     graph_clear(g);
-    w->ahead.is_circling = 1;
+    w->ahead.doing = CIRCLES;
     graph_add(w, g, p, given);
-    w->ahead.is_circling = 0;
+    w->ahead.doing = FOLLOWING;
     ways_to(g, 0, back);
     for (const struct move *m = g->moves; m < g->moves + g->move_count; m++) {
         if (!back[m->to])
             continue;
         if (row_less(p, g->held[m->to].row, g->held[least].row))
             least = m->to;
-        uint64_t news = 0;
-        for (int i = 0; i < WORDS_OF(p); i++)
-            news |= g->held[m->sending].row[i] & ~rows[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
-        if (!news)
-            continue;
-        if (way)
-            way_between(g, at, m->from, rows, way);
-        row_take(rows, p, g->held[m->sending].row);
-        if (way)
-            way_add(way, rows);
-        at = m->to;
+        if (sends_news(g, m, rows))
+            at = way_by(g, at, m, rows, way);
     }
     if (way)
         way_between(g, at, least, rows, way);

@@ -1,7 +1,7 @@
 /* Follows each process by itself through its silent steps, up to the first that is heard. */
 
-/* The number of what the process at hand holds, which is added if it is new; where there is no room, of no use. */
-static inline uint32_t held_number(struct graph *g, const uint64_t *row, const uint64_t *world, int is_heard)
+/* The slot of what the process at hand holds, or the free one where that belongs. */
+static inline uint32_t held_slot(const struct graph *g, const uint64_t *row, const uint64_t *world)
 {
     const uint32_t p = g->process;
     uint64_t hash = WORLD_WORDS ? world[0] + p : p;
@@ -11,8 +11,17 @@ static inline uint32_t held_number(struct graph *g, const uint64_t *row, const u
     for (; g->slots[slot]; slot = (slot + 1) % HELD_SLOTS) {
         const struct held *h = &g->held[g->slots[slot] - 1];
         if (h->process == p && same_words(h->row, row, WORDS_OF(p)) && same_words(h->world, world, WORLD_WORDS))
-            return g->slots[slot] - 1u;
+            break;
     }
+    return slot;
+}
+
+/* The number of what the process at hand holds, which is added if it is new; where there is no room, of no use. */
+static inline uint32_t held_number(struct graph *g, const uint64_t *row, const uint64_t *world, int is_heard)
+{
+    const uint32_t p = g->process, slot = held_slot(g, row, world);
+    if (g->slots[slot])
+        return g->slots[slot] - 1u;
     if (g->held_count == MOST_HELD) {
         g->is_full = 1;
         return 0;
@@ -79,11 +88,11 @@ static inline void step_followed(struct ahead *a, const uint64_t *rows)
 static int failure_counts(struct worker *w)
 {
     struct ahead *a = &w->ahead;
-    if (!a->is_circling && !w->decided[0]) {
+    if (a->doing == FOLLOWING && !w->decided[0]) {
         a->shown[0] = (uint16_t)a->followed.at;
         a->shown_count = 1;
     }
-    return !a->is_circling;
+    return a->doing == FOLLOWING;
 }
 
 /* Returns whether there was room for all. */

@@ -6,26 +6,54 @@ static void way_to_held(const struct graph *g, uint32_t number, uint64_t *rows, 
     if (g->held[number].came_from == number)
         return;
     way_to_held(g, g->held[number].came_from, rows, way);
-    held_put(&g->held[number], rows);
+    const struct held *h = &g->held[number];
+    copy_words(rows + ROW_OF(h->process), h->row, WORDS_OF(h->process));
+    copy_words(rows + WORLD_AT, h->world, WORLD_WORDS);
     way_add(way, rows);
+}
+
+/* The steps of a detour. It leaves each circle when all is sent that is sent on it. Returns where it ends. */
+static uint32_t way_of_detour(const struct ahead *a, const struct detour *detour, uint64_t *rows, struct way *way)
+{
+    const struct graph *g = &a->circled;
+    const struct detours *d = &a->detours;
+    uint32_t at = 0;
+    if (detour->by != NONE) {
+        const struct move *by = &g->moves[detour->by];
+        at = way_by(g, way_of_detour(a, &d->to[d->circle_of[by->from]], rows, way), by, rows, way);
+    }
+    for (const struct move *m = g->moves; m < g->moves + g->move_count; m++)
+        if (&d->to[d->circle_of[m->from]] == detour && &d->to[d->circle_of[m->to]] == detour && sends_news(g, m, rows))
+            at = way_by(g, at, m, rows, way);
+    return at;
 }
 
 static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t *next, struct way *way)
 {
-    const struct graph *g = &w->ahead.followed;
+    struct ahead *a = &w->ahead;
     uint64_t stored[ROW_WORDS], rows[ROW_WORDS], found[MODEL_WORDS];
     unpack(state, stored);
     follow_each(w, stored);
-    for (uint32_t i = 0; i < g->held_count; i++) {
-        if (!g->held[i].is_heard)
+    for (uint32_t i = 0; i < a->followed.held_count; i++) {
+        const struct held *h = &a->followed.held[i];
+        if (!h->is_heard)
             continue;
-        successor(w, stored, &g->held[i], found, NULL);
-        if (same_state(found, next)) {
-            memcpy(rows, stored, sizeof rows);
-            way_to_held(g, i, rows, way);
-            successor(w, stored, &g->held[i], found, way);
-            return;
+        detours_of(a, h->process, stored);
+        detours_find(w, h->process, stored);
+        const struct detour *detour = detour_for(a, h);
+        const struct end end = end_of(a, h, detour);
+        successor(w, stored, h->process, &end, found, NULL);
+        if (!same_state(found, next))
+            continue;
+        memcpy(rows, stored, sizeof rows);
+        if (detour) {
+            detours_find(w, h->process, stored); /* its graph has been used for circles */
+            way_between(&a->circled, way_of_detour(a, detour, rows, way), detour->first, rows, way);
+        } else {
+            way_to_held(&a->followed, i, rows, way);
         }
+        successor(w, stored, h->process, &end, found, way);
+        return;
     }
 }
 

@@ -124,6 +124,38 @@ def test_ways_that_part_are_no_circle() -> None:
     hold_against(model, full, ALL)
 
 
+CLIMBING = """
+protocol climbing
+
+process climber:
+    height: int 0..4 = 0
+
+process watcher:
+    saw: int 0..4 = 0
+
+message stood(height: int 0..4) from climber to watcher
+
+network: loss, duplication, reordering
+faults: none
+
+input climb(goal: int 0..4) at climber if goal > height:
+    height := goal
+    broadcast stood(goal)
+
+on stood(height) from somebody if height == saw + 1:
+    saw := height
+
+reachable all_were_stood_on at watcher: saw == 4
+safety nobody_is_seen_too_early at watcher: forall c in climber: saw <= c.height
+"""
+
+
+def test_of_the_ways_to_one_place_that_is_taken_on_which_most_is_sent() -> None:
+    """One state for each height, not one for each set of heights on the way."""
+    model = models.model(CLIMBING, (1, 1))
+    assert hold_against(model, everything(explorer(model)), ALL) == 5
+
+
 RESTARTING = """
 protocol restarting
 

@@ -1,0 +1,59 @@
+"""Partial order reduction on automata drawn by chance, which have many ways to one place and send this or that on them.
+
+Each combination of their places is asked for, so that nothing can be lost or made up unseen."""
+
+from __future__ import annotations
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from oneleader.modelcheck.analysis.reductions import ALL
+from tests.compiler import needs_compiler
+from tests.modelcheck.native import models
+from tests.properties.test_engines import everything, explorer
+from tests.properties.test_partial_order import hold_against
+
+pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
+
+PLACES, WORDS, MOVES = 7, 5, 16
+KINDS = ("one", "other")
+QUICK = (0, 17, 22)
+"""Among them, a detour that lacks something that the short way sends, and one that hangs on what is dead."""
+
+
+def automata(chance: Random) -> str:
+    """Most moves lead on, and some back; about half of them wait for a word of the other."""
+    lines = ["protocol automata", "network: loss, duplication, reordering"]
+    lines.append(f"faults: {chance.choice(['none', 'none', 'restart', 'restart up to 1', 'crash'])}")
+    for kind, peer in (KINDS, KINDS[::-1]):
+        lines.append(
+            f"process {kind}:\n    {chance.choice(['durable ', 'durable ', ''])}place: int 0..{PLACES - 1} = 0"
+        )
+        lines.append(f"message of_{kind}(word: int 0..{WORDS - 1}) from {kind} to {peer}")
+        heard = set()
+        for number in range(MOVES):
+            here = number % (PLACES - 1)
+            there = (
+                chance.randrange(here + 1, min(here + 4, PLACES)) if chance.random() < 0.9 else chance.randint(0, here)
+            )
+            word = chance.randrange(WORDS)
+            if (number and chance.random() < 0.6) and (here, word) not in heard:
+                heard.add((here, word))
+                lines.append(f"on of_{peer}(word) from peer if place == {here} and word == {word}:")
+            else:
+                lines.append(f"action move_{kind}_{number} at {kind} if place == {here}:")
+            lines.append(f"    place := {there}")
+            lines += [f"    broadcast of_{kind}({word})" for word in range(WORDS) if chance.random() < 0.15]
+    lines.append(f"leader at one if place == {chance.randrange(1, PLACES)} with token 0")
+    for (here, there), led in product(product(range(PLACES), repeat=2), ("", "not ")):
+        places = f"place == {here} and (exists peer in other: peer.place == {there})"
+        lines.append(f"reachable {led.strip()}led_{here}_{there} at one: {places} and {led}(exists n led with t: true)")
+    return "\n".join(lines) + "\n"
+
+
+@pytest.mark.parametrize("seed", [pytest.param(n, marks=[] if n in QUICK else pytest.mark.slow) for n in range(40)])
+def test_the_same_places_are_reached(seed: int) -> None:
+    model = models.model(automata(Random(seed)), (1, 1))
+    hold_against(model, everything(explorer(model)), ALL if seed % 2 else frozenset())
