@@ -6,12 +6,14 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader.modelcheck.liveness.futures import limit_of
+from oneleader.modelcheck.liveness.late_model import MORE
 from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
 from oneleader.modelcheck.liveness.replay import NotShown, shown
 from oneleader.modelcheck.liveness.settles import settles
 from oneleader.modelcheck.liveness.stays_outcome import BEHIND, RESTLESS, SETTLES, WAVERS
 from oneleader.modelcheck.search.checks import Options, models_of
-from oneleader.modelcheck.search.outcome import Limits
+from oneleader.modelcheck.search.outcome import Limits, Status
 from oneleader.modelcheck.traces.replay import replay
 from oneleader.modelcheck.traces.saved import read_trace, write_trace
 from oneleader.modelcheck.traces.trace import is_behaviour
@@ -73,6 +75,16 @@ def test_what_is_not_known_is_not_said_to_hold() -> None:
         of = model(text, "1 node, count <= 2")
         found = settles(of, claim_of(of, claim), Limits())
         assert (found.holds, found.reason, found.engine) == (None, reason, "native")
+
+
+@needs_compiler
+def test_a_limit_that_ends_the_search_with_higher_bounds_is_noted() -> None:
+    wide = f"action spread if count > {2 + MORE[0]}:\n    wide := min(wide + 1, 200000)\n"
+    text = changed(COUNTS, ("    odd: bool", "    wide: int 0..200000 = 0\n    odd: bool")) + wide
+    of = model(text, "1 node, count <= 2")
+    found = settles(of, claim_of(of, "is_odd"), Limits(memory_bytes=400_000))
+    assert (found.holds, found.reason, found.stopped) == (None, BEHIND, None)
+    assert limit_of(found) is Status.MEMORY
 
 
 def test_what_comes_to_rest_behind_a_bound_is_found_behind_a_higher_one() -> None:

@@ -22,6 +22,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.show.report import exploration_lines
 from oneleader.spec.shipped import shipped
 from oneleader.spec.typecheck import load
+from oneleader.trying.counterexample import counterexample
 from tests.modelcheck.semantics.test_oracle import model
 
 
@@ -44,6 +45,11 @@ def test_ctrl_c_before_the_search(pressed_before_each_search: None) -> None:
 def test_ctrl_c_in_the_quick_look_before_nodes_are_made_ends_more_than_that(pressed_before_each_search: None) -> None:
     with pytest.raises(KeyboardInterrupt):
         list(doubts(load(shipped()["raft"])[0], "raft"))
+
+
+def test_ctrl_c_in_the_check_of_a_trial_ends_more_than_that(pressed_before_each_search: None) -> None:
+    with pytest.raises(KeyboardInterrupt):
+        counterexample(15, 2, 60)
 
 
 def test_ctrl_c_in_the_check_of_an_upgrade_is_no_finding(
