@@ -40,7 +40,7 @@ struct bucket {
 struct order {
     int file;
     _Atomic uint64_t count;
-    _Atomic int has_gaps; /* the logs do as well, so that is no reason to end a search */
+    _Atomic int has_gaps; /* it could not be written; the logs do as well */
     uint64_t most;
 };
 
@@ -645,6 +645,9 @@ API void part_level(struct part *p, const uint64_t *from, const uint64_t *to)
     made->most = made->count > made->most ? made->count : made->most;
     /* It lacks what was restored, and what was found to be new on disk. */
     p->in_order = !made->has_gaps && made->count == left_in_logs(p) ? made : NULL;
+    for (struct order *o = p->orders; !p->in_order && o < p->orders + 2; o++)
+        if (o->most && !ftruncate(o->file, 0)) /* the logs may need the room */
+            o->count = o->most = 0;
     p->expanded = 0;
     p->making = &p->orders[made == p->orders];
     p->making->count = 0;

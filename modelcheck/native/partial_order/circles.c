@@ -1,15 +1,17 @@
 /* What a process can do and come back from, it does at once: all is sent that it sends on such circles, and it holds
  * the least of all that lie on them. The state is then one that can be reached, and stands for all that it stood for. */
 
-static inline void step_circled(struct graph *g, const uint64_t *rows, int may_leave)
+/* Of detours, `wanted` says which messages count: how large the graph gets must not hang on the others. */
+static inline void step_circled(struct graph *g, const uint64_t *rows, const uint64_t *wanted)
 {
     const uint32_t p = g->process;
     const struct held *first = &g->held[0];
-    const uint64_t *const sending = rows + ROW_OF(p), *const sent = sent_bits[KIND_OF(p)];
-    uint64_t row[LOCAL_WORDS], leaves = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
+    const uint64_t *const after = rows + ROW_OF(p), *const sent = sent_bits[KIND_OF(p)];
+    uint64_t row[LOCAL_WORDS], sending[LOCAL_WORDS], leaves = !same_words(rows + WORLD_AT, first->world, WORLD_WORDS);
     for (int i = 0; i < WORDS_OF(p); i++) {
-        row[i] = (sending[i] & ~sent[i]) | (first->row[i] & sent[i]);
-        leaves |= may_leave ? 0 : (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
+        row[i] = (after[i] & ~sent[i]) | (first->row[i] & sent[i]);
+        sending[i] = wanted ? row[i] | (after[i] & wanted[i]) : after[i];
+        leaves |= wanted ? 0 : (row[i] ^ first->row[i]) & (lasting_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]);
     }
     if (leaves)
         return;
@@ -20,7 +22,7 @@ static inline void step_circled(struct graph *g, const uint64_t *rows, int may_l
 static inline void step_ahead(struct worker *w, const uint64_t *rows)
 {
     if (w->ahead.doing != FOLLOWING)
-        step_circled(&w->ahead.circled, rows, w->ahead.doing == DETOURS);
+        step_circled(&w->ahead.circled, rows, w->ahead.doing == DETOURS ? w->ahead.detours.wanted : NULL);
     else
         step_followed(&w->ahead, rows);
 }
@@ -32,7 +34,7 @@ static void ways_to(const struct graph *g, uint32_t goal, uint32_t *by)
     by[goal] = UINT32_MAX;
     for (int more = 1; more;) {
         more = 0;
-        for (uint32_t i = 0; i < g->move_count; i++)
+        for (uint32_t i = g->move_count; i--;) /* most moves lead to what was met later */
             if (by[g->moves[i].to] && !by[g->moves[i].from]) {
                 by[g->moves[i].from] = i + 1;
                 more = 1;
@@ -50,7 +52,8 @@ static inline void row_take(uint64_t *rows, uint32_t p, const uint64_t *row)
 static void way_between(const struct graph *g, uint32_t from, uint32_t to, uint64_t *rows, struct way *way)
 {
     uint32_t by[MOST_HELD];
-    ways_to(g, to, by);
+    if (from != to)
+        ways_to(g, to, by);
     for (; from != to; from = g->moves[by[from] - 1].to) {
         row_take(rows, g->process, g->held[g->moves[by[from] - 1].sending].row);
         way_add(way, rows);

@@ -28,32 +28,44 @@ static uint32_t way_of_detour(const struct ahead *a, const struct detour *detour
     return at;
 }
 
-static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t *next, struct way *way)
+/* The steps of a process from a stored state that has been followed to one of its ends. */
+static void way_to_end(struct worker *w, const uint64_t *stored, uint32_t p, const struct end *end, struct way *way)
 {
     struct ahead *a = &w->ahead;
-    uint64_t stored[ROW_WORDS], rows[ROW_WORDS], found[MODEL_WORDS];
-    unpack(state, stored);
-    follow_each(w, stored);
-    for (uint32_t i = 0; i < a->followed.held_count; i++) {
+    uint64_t rows[ROW_WORDS];
+    memcpy(rows, stored, sizeof rows);
+    detours_find(w, p, stored);
+    for (uint32_t i = a->first_held[p]; i < a->first_held[p + 1]; i++) {
         const struct held *h = &a->followed.held[i];
         if (!h->is_heard)
             continue;
-        detours_of(a, h->process, stored);
-        detours_find(w, h->process, stored);
         const struct detour *detour = detour_for(a, h);
-        const struct end end = end_of(a, h, detour);
-        successor(w, stored, h->process, &end, found, NULL);
-        if (!same_state(found, next))
+        const struct end found = end_of(a, h, detour);
+        if (memcmp(&found, end, sizeof found))
             continue;
-        memcpy(rows, stored, sizeof rows);
-        if (detour) {
-            detours_find(w, h->process, stored); /* its graph has been used for circles */
+        if (detour)
             way_between(&a->circled, way_of_detour(a, detour, rows, way), detour->first, rows, way);
-        } else {
+        else
             way_to_held(&a->followed, i, rows, way);
-        }
-        successor(w, stored, h->process, &end, found, way);
         return;
+    }
+}
+
+static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t *next, struct way *way)
+{
+    uint64_t stored[ROW_WORDS], found[MODEL_WORDS];
+    unpack(state, stored);
+    follow_each(w, stored);
+    for (uint32_t p = 0; p < PROCESSES; p++) {
+        detours_of(&w->ahead, p, stored);
+        for (const struct end *end = w->ahead.ends, *last = end + ends_find(w, p, stored); end < last; end++) {
+            successor(w, stored, p, end, found, NULL);
+            if (same_state(found, next)) {
+                way_to_end(w, stored, p, end, way);
+                successor(w, stored, p, end, found, way);
+                return;
+            }
+        }
     }
 }
 

@@ -156,6 +156,63 @@ def test_of_the_ways_to_one_place_that_is_taken_on_which_most_is_sent() -> None:
     assert hold_against(model, everything(explorer(model)), ALL) == 5
 
 
+WANDERING = """
+protocol wandering
+
+process hearer:
+    deaf: bool = false
+    got: bool = false
+
+process walker:
+    x: int 0..4 = 0
+    y: int 0..2500 = 0
+
+message noise() from walker to hearer
+message early() from walker to hearer
+message late() from walker to hearer
+
+network: loss, duplication, reordering
+faults: none
+
+action say at walker if x == 0:
+    x := 1
+    broadcast noise()
+
+action slow at walker if x == 1:
+    x := 2
+    broadcast early()
+
+input wander(k: int 1..2500) at walker if x == 2:
+    x := 3
+    y := k
+    broadcast noise()
+
+action arrive at walker if x == 1 or y > 0:
+    x := 4
+    y := 0
+    broadcast late()
+
+on noise() from w if not deaf:
+    deaf := true
+
+on early() from w:
+    got := true
+
+on late() from w:
+    got := true
+
+leader at hearer if deaf with token 0
+
+safety never at hearer: not (deaf and exists w in walker: w.x == 4)
+"""
+
+
+def test_detours_do_not_hang_on_whether_a_message_is_dead_or_there_already() -> None:
+    """The walker's graph has room for its ways, but not for a second copy of each with `noise`."""
+    model = models.model(WANDERING, (1, 1))
+    hold_against(model, everything(explorer(model)), ALL)
+
+
 RESTARTING = """
 protocol restarting
 
