@@ -77,6 +77,7 @@ struct part {
     struct bucket buckets[BUCKETS];
     struct hand *hands[MAX_THREADS];
     struct order orders[2], *making;
+    int on_disk; /* all buckets are */
     /* what the threads are at */
     uint64_t from[BUCKETS], to[BUCKETS];
     struct order *in_order; /* has the same states as those stretches of the logs; or null */
@@ -333,9 +334,14 @@ static inline void to_bucket(struct hand *h, const uint64_t *state, uint64_t has
 {
     const uint32_t number = bucket_of(hash), place = number * BUFFERED + h->counts[number];
     put(h->buffers + place * MODEL_WORDS, state, seen);
-    h->arrivals[h->arrived++] = (uint16_t)place;
-    if (++h->counts[number] == BUFFERED)
-        hand_empty(h);
+    const int is_full = ++h->counts[number] == BUFFERED;
+    if (!part_of(h)->on_disk) {
+        h->arrivals[h->arrived++] = (uint16_t)place;
+        if (is_full)
+            hand_empty(h);
+    } else if (is_full) {
+        buffer_flush(h, number); /* no order is kept, and full writes are cheaper */
+    }
 }
 
 static inline void to_outbox(struct hand *h, struct outbox *o, const uint64_t *state, uint64_t seen)
@@ -703,6 +709,9 @@ API int part_settle(struct part *p, int all)
         on_disk |= p->buckets[i].on_disk;
     for (uint32_t i = 0; on_disk && i < BUCKETS; i++)
         bucket_spill(p, &p->buckets[i]); /* to settle takes all the room */
+    for (uint32_t k = 0; on_disk && k < p->options.threads; k++)
+        p->hands[k]->arrived = 0;
+    p->on_disk = on_disk;
     return all || on_disk ? all_hands(p, hand_settle) : atomic_load(&p->error);
 }
 
