@@ -12,10 +12,11 @@ static void recover(const struct options *options, const struct graph *reached, 
     }
     printf("%d %llu: %llu %llu %llu\n", phase, (unsigned long long)graph_count(g), (unsigned long long)found.good,
            (unsigned long long)found.lost, (unsigned long long)found.cut);
-    if (found.first_lost != NOBODY)
-        printf("lost: %llu\n", (unsigned long long)graph_future(g, found.first_lost, phase));
-    if (found.first_cut != NOBODY)
-        printf("cut: %llu\n", (unsigned long long)graph_future(g, found.first_cut, phase));
+    uint64_t count;
+    if (found.first_lost != NOBODY && !graph_future(g, found.first_lost, phase, &count))
+        printf("lost: %llu\n", (unsigned long long)count);
+    if (found.first_cut != NOBODY && !graph_future(g, found.first_cut, phase, &count))
+        printf("cut: %llu\n", (unsigned long long)count);
     graph_free(g);
 }
 

@@ -10,15 +10,18 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from oneleader.modelcheck.analysis.dead_messages import looks_at_network
 from oneleader.modelcheck.analysis.reductions import ALL, REBASED, reductions_of
 from oneleader.modelcheck.liveness.prepared import prepared, prepared_for_elections
 from oneleader.modelcheck.native.build import FLAGS, OPTIMISED
 from oneleader.modelcheck.native.emission import Goals
-from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.emit import Emitted, emit
+from oneleader.modelcheck.native.part import in_parts
 from oneleader.modelcheck.search.checks import Options, models_of
 from oneleader.modelcheck.search.engines import HOW_TO_GET_A_COMPILER, Choice, engine_for
 from oneleader.modelcheck.semantics.model import Model
@@ -61,7 +64,15 @@ def text_about_elections(of: Model) -> str:
     return emit(whole, reductions_of(whole, ALL), Goals(elects=True)).text
 
 
+def with_partial_order() -> Emitted:
+    of = model(RAFT.with_name("raft_log.elect"), "3 nodes, term <= 2")
+    seen = tuple(one for one in of.protocol.properties if not looks_at_network((one,)))
+    of = replace(of, protocol=replace(of.protocol, properties=seen))
+    return emit(of, replace(reductions_of(of, ALL), partial_order=True))
+
+
 def every_text() -> Iterator[tuple[str, str]]:
+    yield "reduced, in parts", in_parts(with_partial_order()).text
     for name, of in every_feature():
         yield name, text_of(of)
         yield f"{name}, with goals", text_with_goals(of)
@@ -122,8 +133,8 @@ def test_it_compiles_for(target: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize("sanitizer", ["address,undefined", "thread"])
 def test_sanitizers_find_nothing(sanitizer: str, tmp_path: Path) -> None:
     flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
-    for name, of in every_feature():
-        (tmp_path / "program.c").write_text(text_of(of) + DRIVER.read_text(encoding="utf-8"), encoding="utf-8")
+    for name, text in (("reduced", with_partial_order().text), *((name, text_of(of)) for name, of in every_feature())):
+        (tmp_path / "program.c").write_text(text + DRIVER.read_text(encoding="utf-8"), encoding="utf-8")
         build = ["cc", *flags, f"-fsanitize={sanitizer}", "-fno-sanitize-recover=all", "-o", "program", "program.c"]
         built = subprocess.run(build, cwd=tmp_path, capture_output=True, text=True, check=False)
         if "cannot find" in built.stderr:
