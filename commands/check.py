@@ -70,7 +70,7 @@ def run(request: CheckOptions) -> None:
     checks = checks_of(protocol, request)
     options = _options(protocol, request)
     if request.resume is not None and (request.sample or request.engine == Wanted.PYTHON.value):
-        fail("--resume is for searches of the native engine: leave out --sample and --engine")
+        fail(f"--resume is for searches of the native engine: leave out {'--sample' if request.sample else '--engine'}")
     if _seconds(request.beyond) and request.sample:
         fail("--for goes on where all holds, which --sample cannot say: leave one of them out")
     of_the_future = {one.name for one in protocol.properties if one.kind in OF_THE_FUTURE}

@@ -54,7 +54,7 @@ def spread_of(request: CheckOptions, threads: int, remarked: Callable[[str], Non
         return
     if request.sample or request.engine == Wanted.PYTHON.value:
         option = "--disk" if request.on is None else "--on"
-        fail(f"{option} is for searches of the native engine: leave out --sample and --engine")
+        fail(f"{option} is for searches of the native engine: leave out {'--sample' if request.sample else '--engine'}")
     folder = None if request.disk is None else request.disk.absolute()
     if request.disk is not None and request.on in (None, LOCAL):
         _try_folder(request.disk, remarked)

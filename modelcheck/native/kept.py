@@ -19,6 +19,8 @@ HEADER = json.dumps({"format": "oneleader-search", "version": 1})
 EVERY = 300.0
 """Seconds between two times that a running search is written down; it waits for the end of a level."""
 WENT_ON = "it went on from depth"
+BEGAN_ANEW = "it began anew: a search cannot change between one table and --disk or --on"
+OF_ITS_BEGINNING = (WENT_ON, BEGAN_ANEW)
 DAMAGED, TOO_LARGE = 1, 2
 
 
@@ -26,9 +28,18 @@ class NotKept(Exception):
     """A search cannot be written to its file, or read from it; the message says why."""
 
 
+def file_of(emitted: Emitted, folder: Path) -> Path:
+    """Where its search is kept. The name is made from the model's text, which says all on which its states depend."""
+    return folder / (hashlib.sha256(emitted.text.encode()).hexdigest()[:32] + SUFFIX)
+
+
+def to_be_kept(emitted: Emitted) -> Emitted:
+    return replace(emitted, text=f"{emitted.text}\n\n{source('kept.c')}")
+
+
 def keeping(emitted: Emitted) -> Explorer:
     """An explorer whose searches can be kept. Raises NoCompiler or CompilerFailed."""
-    explorer = compiled(replace(emitted, text=f"{emitted.text}\n\n{source('kept.c')}"))
+    explorer = compiled(to_be_kept(emitted))
     library = explorer.core
     library.search_kept_in.argtypes = [c_void_p, c_char_p, c_char_p, c_double]
     library.search_kept_in.restype = None
@@ -38,12 +49,11 @@ def keeping(emitted: Emitted) -> Explorer:
 
 
 class KeptSearch(NativeSearch):
-    """A run of an explorer that goes on from its file in a folder, if there is one. The file's name is made from the
-    model's text, which says all on which its states depend. Raises NotKept."""
+    """A run of an explorer that goes on from its file in a folder, if there is one. Raises NotKept."""
 
     def __init__(self, of: Explorer, limits: Limits, folder: Path, every: float = EVERY) -> None:
         super().__init__(of, limits)
-        self.file = folder / (hashlib.sha256(of.emitted.text.encode()).hexdigest()[:32] + SUFFIX)
+        self.file = file_of(of.emitted, folder)
         self._texts = str(self.file).encode(), HEADER.encode()  # the search goes on reading them
         of.core.search_kept_in(self._search, *self._texts, every)
         self.went_on_from: Progress | None = None

@@ -3,7 +3,6 @@ begun before all have ended the last, and of all states that show something the 
 
 from __future__ import annotations
 
-import hashlib
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -15,7 +14,7 @@ from typing import Self, TypeVar
 import msgspec
 
 from oneleader.modelcheck.native.engine import Explorer, Words, interrupts
-from oneleader.modelcheck.native.kept import SUFFIX, WENT_ON, NotKept
+from oneleader.modelcheck.native.kept import WENT_ON, NotKept, file_of
 from oneleader.modelcheck.native.part import Figures
 from oneleader.modelcheck.parts.holding import Holding
 from oneleader.modelcheck.parts.journal import Journal
@@ -78,8 +77,7 @@ class PartedSearch:
         self._on_disk_from: int | None = None
 
     def _opened(self, folder: Path) -> Journal:
-        """The file's name is made from the model's text, which says all on which its states depend."""
-        path = folder / (hashlib.sha256(self.explorer.emitted.text.encode()).hexdigest()[:32] + SUFFIX)
+        path = file_of(self.explorer.emitted, folder)
         try:
             journal = Journal.named(path)
         except OSError as problem:

@@ -14,7 +14,7 @@ from oneleader.modelcheck.analysis.number_bounds import caps
 from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.liveness import late_model
 from oneleader.modelcheck.liveness.futures import Future, Keeping, futures
-from oneleader.modelcheck.native.kept import WENT_ON
+from oneleader.modelcheck.native.kept import OF_ITS_BEGINNING
 from oneleader.modelcheck.parts.search import Spread
 from oneleader.modelcheck.resuming.pieces import Piece
 from oneleader.modelcheck.search.alarm import unhurried
@@ -285,7 +285,7 @@ def _kept_search(about: object, searched: Callable[[], Searched]) -> Searched:
         return piece.found[0]
     outcome, trace, remarks = searched()
     if outcome.status is Status.EXHAUSTED:
-        piece.keep((outcome, trace, tuple(one for one in remarks if not one.startswith(WENT_ON))))
+        piece.keep((outcome, trace, tuple(one for one in remarks if not one.startswith(OF_ITS_BEGINNING))))
     return outcome, trace, remarks
 
 

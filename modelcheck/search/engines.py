@@ -15,9 +15,9 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, 
 from oneleader.modelcheck.native.behaviour import concrete
 from oneleader.modelcheck.native.build import CompilerFailed, NoCompiler, NoSuchCompiler
 from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.engine import NativeSearch, TooLarge, compiled, explorer
+from oneleader.modelcheck.native.engine import NativeSearch, TooLarge, compiled
 from oneleader.modelcheck.native.fingerprints import chance_of_omission
-from oneleader.modelcheck.native.kept import KeptSearch, NotKept, keeping
+from oneleader.modelcheck.native.kept import BEGAN_ANEW, KeptSearch, NotKept, file_of, keeping, to_be_kept
 from oneleader.modelcheck.native.part import in_parts
 from oneleader.modelcheck.native.partial_order.unfolded import as_asked, unfolded
 from oneleader.modelcheck.native.state_layout import Layout, Unsupported
@@ -121,7 +121,7 @@ def native_engine(
 ) -> Engine:
     """What it takes to find the reductions counts as searching. Raises NoCompiler, CompilerFailed or Unsupported."""
     began = time.monotonic()
-    reductions = reductions_of(model, choice.reductions, seconds)
+    reductions = reductions_of(_as_asked(model), choice.reductions, seconds)
     spent = time.monotonic() - began
     if Layout(model, reductions.armed).words > 1:  # or a state is no larger than its fingerprint
         reductions = replace(reductions, fingerprints=choice.fingerprints)
@@ -145,12 +145,21 @@ def native_engine(
     return Engine("native", reductions.symmetry, symmetry_of(model, choice), in_force, reductions.left_out, search)
 
 
+def _as_asked(model: Model) -> Model:
+    """A property that is not looked for keeps nothing from being dead."""
+    if model.only is None:
+        return model
+    asked = tuple(one for one in model.protocol.properties if one.name in model.only)
+    return replace(model, protocol=replace(model.protocol, properties=asked))
+
+
 def _native_search(model: Model, reductions: Reductions, kept: Path | None, spread: Spread | None) -> Search:
     """Compiles it. Raises NoCompiler, CompilerFailed or Unsupported."""
+    emitted = emit(model, reductions)
     if spread is not None:
-        native = compiled(in_parts(emit(model, reductions)))
+        native, otherwise = compiled(in_parts(emitted)), to_be_kept(emitted)
     else:
-        native = explorer(model, reductions) if kept is None else keeping(emit(model, reductions))
+        native, otherwise = compiled(emitted) if kept is None else keeping(emitted), in_parts(emitted)
 
     def opened(limits: Limits) -> NativeSearch | PartedSearch:
         if spread is not None:
@@ -159,9 +168,10 @@ def _native_search(model: Model, reductions: Reductions, kept: Path | None, spre
 
     @contextmanager
     def search(limits: Limits) -> Iterator[Running]:
+        is_anew = kept is not None and file_of(otherwise, kept).exists() and not file_of(native.emitted, kept).exists()
         try:
             with opened(limits) as running:
-                yield _Native(running)
+                yield _Native(running, (BEGAN_ANEW,) if is_anew else ())
         except NotKept as problem:
             raise NoEngine(f"--resume: {problem}") from problem
 
@@ -171,14 +181,14 @@ def _native_search(model: Model, reductions: Reductions, kept: Path | None, spre
 class _Native:
     """A native search whose traces are behaviours of the reference semantics."""
 
-    def __init__(self, search: NativeSearch | PartedSearch) -> None:
-        self._search, self._explorer = search, search.explorer
+    def __init__(self, search: NativeSearch | PartedSearch, remarks: tuple[str, ...]) -> None:
+        self._search, self._explorer, self._remarks = search, search.explorer, remarks
         self._as_found: dict[Hit, Hit] = {}
         """The hits of a search with partial order reduction, by what they are to whoever has asked."""
 
     @property
     def remarks(self) -> tuple[str, ...]:
-        return self._search.remarks
+        return (*self._remarks, *self._search.remarks)
 
     def run(self, watch: Watch | None = None) -> Outcome:
         try:

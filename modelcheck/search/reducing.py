@@ -10,7 +10,7 @@ from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from typing import Self
 
-from oneleader.modelcheck.native.kept import WENT_ON
+from oneleader.modelcheck.native.kept import OF_ITS_BEGINNING, WENT_ON
 from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.search.outcome import Hit, Limits, Outcome, Running, Status, Watch
 from oneleader.modelcheck.traces.shortened import SHORTENING_SECONDS, shortened
@@ -68,7 +68,7 @@ class ReducingSearch:
         first = self._searched(self._plain, watch, self._after)
         if first.status is not Status.DEPTH:
             return first
-        self._remarks = tuple(one for one in self.remarks if one.startswith(WENT_ON))
+        self._remarks = tuple(one for one in self.remarks if one.startswith(OF_ITS_BEGINNING))
         found = self._reducing(first, watch)
         if found is None:
             self._remarks += (GIVEN_UP,)

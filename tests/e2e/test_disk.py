@@ -103,3 +103,12 @@ def test_what_cannot_be_is_refused(options: tuple[str, ...], said: str) -> None:
     done = run(RAFT, *options)
     assert done.returncode == BAD_INPUT
     assert said in done.stderr
+
+
+@pytest.mark.slow
+@needs_compiler
+def test_one_that_was_kept_in_one_table_says_that_it_begins_anew(tmp_path: Path) -> None:
+    kept = (*SOME, "--memory", "500K", "--resume", str(tmp_path / "kept"))
+    assert "it began anew" not in run(*kept).stdout
+    done = run(*kept, "--disk", str(tmp_path))
+    assert (done.returncode, "it began anew: a search cannot change" in done.stdout) == (HOLDS, True)
