@@ -47,7 +47,7 @@ def commits(e: Emission) -> Iterator[str]:
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
             f"    settle_{kind.name}({mine.format('rows')});\n"
             + ("    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n" if e.goals is not None else "")
-            + ("    step_ahead(w, rows);\n}" if e.reductions.partial_order else _finished(e, index))
+            + ("    (void)step;\n    step_ahead(w, rows);\n}" if e.reductions.partial_order else _finished(e, index))
         )
         yield (
             f"/* A process has run: `y` is its row now, `base` all rows but for that, `from` the state before. */\n"

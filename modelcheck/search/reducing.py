@@ -49,7 +49,7 @@ class ReducingSearch:
     def _searched(self, search: Search, watch: Watch | None, max_states: int = 0) -> Outcome:
         """There is memory for one search at a time, and the limit of time is for all of them."""
         self._open.close()
-        left = self._limits.seconds and max(self._limits.seconds - self._spent, 1e-3)
+        left = self._limits.seconds and max(self._limits.seconds - self._spent, min(self._limits.seconds, 1e-3))
         self._last = self._open.enter_context(search(replace(self._limits, seconds=left, max_states=max_states)))
         began = time.monotonic()
         outcome = self._last.run(watch)

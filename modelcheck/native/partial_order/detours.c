@@ -4,9 +4,9 @@
  * All that the process can do by itself is a graph. Each of its circles gets the one way that sends most of those that
  * are tried. A part of the graph is enough: detours that are missed cost states, and nothing else. */
 
-#define NONE UINT16_MAX
+#define UNNUMBERED UINT16_MAX
 
-/* Tarjan's: no move leads to a circle with a higher number. Returns the earliest visit that is still open and reached. */
+/* Tarjan's: no move leads to a circle with a higher number. Returns the earliest open visit that is reached. */
 static uint32_t circles_number(const struct graph *g, struct detours *d, uint32_t at)
 {
     const uint32_t visit = d->open_count;
@@ -15,15 +15,15 @@ static uint32_t circles_number(const struct graph *g, struct detours *d, uint32_
     d->open[d->open_count++] = (uint16_t)at;
     for (uint32_t i = d->first_move[at]; i < d->first_move[at + 1]; i++) {
         const uint32_t to = g->moves[i].to;
-        if (d->circle_of[to] == NONE) {
-            const uint32_t reached = d->visit_of[to] == NONE ? circles_number(g, d, to) : d->visit_of[to];
+        if (d->circle_of[to] == UNNUMBERED) {
+            const uint32_t reached = d->visit_of[to] == UNNUMBERED ? circles_number(g, d, to) : d->visit_of[to];
             earliest = reached < earliest ? reached : earliest;
         }
     }
     if (earliest == visit) {
         while (d->open_count > visit)
             d->circle_of[d->sorted[d->sorted_count++] = d->open[--d->open_count]] = (uint16_t)d->circle_count;
-        d->to[d->circle_count++] = (struct detour){.by = NONE, .first = (uint16_t)at};
+        d->to[d->circle_count++] = (struct detour){.by = UNNUMBERED, .first = (uint16_t)at};
     }
     return earliest;
 }
@@ -47,7 +47,7 @@ static inline void detour_try(const struct graph *g, struct detours *d, uint32_t
     for (int i = 0; i < WORDS_OF(p); i++)
         heard[i] = before->heard[i] | (g->held[m.sending].row[i] & d->wanted[i]) | best->inside[i];
     const uint16_t last_heard = same_words(heard, before->heard, WORDS_OF(p)) ? before->last_heard : d->circle_of[m.to];
-    const int more = best->by == NONE ? 1 : bits_in(p, heard) - bits_in(p, best->heard);
+    const int more = best->by == UNNUMBERED ? 1 : bits_in(p, heard) - bits_in(p, best->heard);
     if (more > 0 || (more == 0 && last_heard > best->last_heard)) {
         copy_words(best->heard, heard, WORDS_OF(p));
         best->by = (uint16_t)number;
@@ -108,7 +108,7 @@ static const struct detour *detour_for(struct ahead *a, const struct held *h)
     for (int i = 0; i < WORDS_OF(p); i++)
         row[i] = (h->row[i] & ~sent_bits[KIND_OF(p)][i]) | (g->held[0].row[i] & sent_bits[KIND_OF(p)][i]);
     const uint32_t known = g->slots[held_slot(g, row, h->world)];
-    if (!known || d->circle_of[known - 1] == NONE)
+    if (!known || d->circle_of[known - 1] == UNNUMBERED)
         return NULL;
     const struct detour *best = &d->to[d->circle_of[known - 1]];
     for (int i = 0; i < WORDS_OF(p); i++)

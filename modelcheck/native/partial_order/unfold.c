@@ -18,7 +18,7 @@ static uint32_t way_of_detour(const struct ahead *a, const struct detour *detour
     const struct graph *g = &a->circled;
     const struct detours *d = &a->detours;
     uint32_t at = 0;
-    if (detour->by != NONE) {
+    if (detour->by != UNNUMBERED) {
         const struct move *by = &g->moves[detour->by];
         at = way_by(g, way_of_detour(a, &d->to[d->circle_of[by->from]], rows, way), by, rows, way);
     }

@@ -64,15 +64,15 @@ def text_about_elections(of: Model) -> str:
     return emit(whole, reductions_of(whole, ALL), Goals(elects=True)).text
 
 
-def with_partial_order() -> Emitted:
-    of = model(RAFT.with_name("raft_log.elect"), "3 nodes, term <= 2")
+def with_partial_order(spec: Path) -> Emitted:
+    of = model(spec, "3 nodes, term <= 2")
     seen = tuple(one for one in of.protocol.properties if not looks_at_network((one,)))
     of = replace(of, protocol=replace(of.protocol, properties=seen))
     return emit(of, replace(reductions_of(of, ALL), partial_order=True))
 
 
 def every_text() -> Iterator[tuple[str, str]]:
-    yield "reduced, in parts", in_parts(with_partial_order()).text
+    yield "reduced, in parts", in_parts(with_partial_order(RAFT)).text
     for name, of in every_feature():
         yield name, text_of(of)
         yield f"{name}, with goals", text_with_goals(of)
@@ -133,7 +133,8 @@ def test_it_compiles_for(target: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize("sanitizer", ["address,undefined", "thread"])
 def test_sanitizers_find_nothing(sanitizer: str, tmp_path: Path) -> None:
     flags = ["-std=gnu11", "-O1", "-g", "-fno-strict-aliasing", "-w", "-pthread"]
-    for name, text in (("reduced", with_partial_order().text), *((name, text_of(of)) for name, of in every_feature())):
+    reduced = with_partial_order(RAFT.with_name("raft_log.elect"))
+    for name, text in (("reduced", reduced.text), *((name, text_of(of)) for name, of in every_feature())):
         (tmp_path / "program.c").write_text(text + DRIVER.read_text(encoding="utf-8"), encoding="utf-8")
         build = ["cc", *flags, f"-fsanitize={sanitizer}", "-fno-sanitize-recover=all", "-o", "program", "program.c"]
         built = subprocess.run(build, cwd=tmp_path, capture_output=True, text=True, check=False)
