@@ -26,9 +26,8 @@ SMALLER = {
         ("paxos", "prevote", "production", "raft_log", "viewstamped", "witness", "zookeeper_election"), (2,)
     ),
     "lease": (1, 1, 1),
-    "production_members": (2,),  # 3 nodes have over nine million states without reductions
 }
-"""Sizes for Rumur and TLC, where they would take many minutes over those of the check."""
+"""Sizes for Rumur, where it would take many minutes over those of the check."""
 
 
 def model_of_broken(name: str) -> Model:

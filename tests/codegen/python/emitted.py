@@ -58,8 +58,6 @@ class Beside:
     seen: set[object] = field(default_factory=set)
     failed: int = 0
     refused: int = 0
-    by_receiver: bool = False
-    """Whether the order of messages matters only among those to one process."""
 
     def __post_init__(self) -> None:
         named = names_of(self.model.protocol)
@@ -144,8 +142,6 @@ class Beside:
             (p.receiver.kind, p.receiver.number, self.message(name.kind, p.message, p.arguments))
             for p in successor.sent
         ]
-        if self.by_receiver:
-            sent, wanted = (sorted(some, key=lambda one: one[:2]) for some in (sent, wanted))
         assert sent == wanted, (own, step)
         assert armed_by(taken, self.armed_before(before, step)) == taken.state.armed, (own, step)
 

@@ -7,20 +7,10 @@ from itertools import islice
 import pytest
 
 from oneleader.codegen.python.loaded import loaded
-from oneleader.modelcheck.conformance.emitted.differences import SIZES
 from oneleader.modelcheck.semantics.explore import within
 from oneleader.modelcheck.semantics.reference import initial, steps
 from tests.codegen.python.emitted import Beside
-from tests.modelcheck.conformance.emitted.mutants import (
-    BY_HAND,
-    Mutant,
-    by_hand,
-    found_in,
-    is_killed,
-    mutants,
-    sample,
-    subjects,
-)
+from tests.modelcheck.conformance.emitted.mutants import BY_HAND, Mutant, by_hand, is_killed, mutants, sample, subjects
 from tests.properties.protocols import model_of
 
 SAME = {
@@ -65,14 +55,11 @@ def reason(mutant: Mutant) -> str | None:
 
 
 def behaves(mutant: Mutant) -> None:
-    """That a mutant does as the reference semantics in many states, or is found at their size: that may be one at which
-    the command does not look, and `len(everyone) > 2` is as good as `> 1` but for two."""
+    """That a mutant does as the reference semantics in many states."""
     protocol = subjects()[mutant.spec][0]
     model = model_of(protocol)
-    if any(found_in(protocol, mutant.texts, (size,)) for size in set(model.sizes) - set(SIZES) if size > 1):
-        return
     with loaded(protocol, mutant.texts) as modules:
-        both = Beside(model, modules, by_receiver=True)
+        both = Beside(model, modules)
         both.begins()
         begun = initial(model).state
         assert begun is not None
