@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 import signal
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
 from contextlib import contextmanager, suppress
+from itertools import islice
 from multiprocessing import active_children, get_context, parent_process
 from threading import Thread
 from typing import Any, Literal, TypeVar
@@ -14,6 +16,9 @@ from typing import Any, Literal, TypeVar
 from oneleader.modelcheck.base.timeout import suspend_alarms
 
 T = TypeVar("T")
+
+MAX_SCHEDULED_CALLS = 4096
+"""How far `map` schedules ahead of its results. Scheduling a million calls at once would take a minute."""
 
 
 class ProcessPool:
@@ -28,11 +33,18 @@ class ProcessPool:
             return self._executor.submit(function, *arguments)
 
     def map(self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:
-        """Schedule all calls at once, and return an iterator over their results in order."""
+        """Start the calls, and return an iterator over their results in order."""
         # `Executor.map` cancels its futures when it is abandoned, and Python 3.11 fails on those once a worker is
         # killed.
-        futures = [self.submit(function, *arguments) for arguments in zip(*iterables, strict=False)][::-1]
-        return (futures.pop().result() for _ in range(len(futures)))
+        unscheduled = (self.submit(function, *arguments) for arguments in zip(*iterables, strict=False))
+        scheduled = deque(islice(unscheduled, MAX_SCHEDULED_CALLS))
+
+        def iterate_results() -> Iterator[T]:
+            while scheduled:
+                scheduled.extend(islice(unscheduled, 1))
+                yield scheduled.popleft().result()
+
+        return iterate_results()
 
 
 @contextmanager

@@ -5,15 +5,18 @@ import subprocess
 import sys
 import time
 from concurrent.futures.process import BrokenProcessPool
+from itertools import count, islice
 from multiprocessing import active_children
 
 import pytest
 
+from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
 from tests.paths import ROOT
 
 ORPHANS = """
 import os, time
+from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
 with process_pool(2) as pool:
     pool.submit(time.sleep, 10_000)
@@ -44,3 +47,9 @@ def test_workers_exit_when_their_parent_is_killed():
     # The output pipe closes only when every worker has exited.
     run = subprocess.run([sys.executable, "-c", ORPHANS], cwd=ROOT, capture_output=True, timeout=120, check=False)
     assert run.returncode == -9
+
+
+def test_map_yields_results_without_scheduling_every_call(monkeypatch):
+    monkeypatch.setattr(executor, "MAX_SCHEDULED_CALLS", 4)
+    with process_pool(2) as pool:
+        assert list(islice(pool.map(abs, count()), 20)) == list(range(20))
