@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import json
 import os
+import random
 import signal
 import socket
 import sys
@@ -23,6 +25,8 @@ ANSWER_SECONDS = 1.0
 POLL_SECONDS = 0.05
 FAILURE_EXIT_STATUSES = (1, 2)
 """The exit statuses of a node that failed or that rejected its configuration."""
+NODE_PORTS = range(30_000, 32_768)
+"""These ports are below the ephemeral range, so no other socket is given the port of a node that is stopped."""
 
 
 class NodeStartError(Exception):
@@ -197,7 +201,7 @@ async def run_cluster(package: Path, names: Sequence[str], members_change: bool)
     Raises:
         OSError: A port, file or process cannot be created.
     """
-    ports, size = free_ports(2 * len(names)), len(names)
+    ports, size = find_free_ports(2 * len(names)), len(names)
     members = {n: Member(n, name, ports[n - 1], ports[size + n - 1]) for n, name in enumerate(names, 1)}
     links = {
         (source, target): Link(members[target].port) for source in members for target in members if source != target
@@ -233,10 +237,16 @@ def _render_config(cluster: Cluster, member: Member) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def free_ports(count: int) -> list[int]:
-    """Return `count` unused local ports."""
-    with contextlib.ExitStack() as stack:
-        opened = [stack.enter_context(socket.socket()) for _ in range(count)]
-        for sock in opened:
-            sock.bind(("127.0.0.1", 0))
-        return [sock.getsockname()[1] for sock in opened]
+def find_free_ports(count: int) -> list[int]:
+    """Return `count` unused local ports from `NODE_PORTS`.
+
+    Raises:
+        OSError: Too few ports are free.
+    """
+    ports: list[int] = []
+    for port in random.Random().sample(NODE_PORTS, len(NODE_PORTS)):
+        if len(ports) == count:
+            return ports
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            ports.append(port)
+    raise OSError(errno.EADDRINUSE, f"fewer than {count} ports from {NODE_PORTS[0]} to {NODE_PORTS[-1]} are free")
