@@ -348,27 +348,28 @@ class Evaluation:
             if sort == NUMBER and setting.protocol.clocks is not None:
                 inside |= {number(age) for age in range((setting.protocol.clocks.delay or -1) + 1)}
             self.universe[sort] = tuple(sorted(inside, key=lambda part: part.value))
-        self._known: dict[Term, Term] = {}
+        self._values: dict[tuple[Term, ...], Term] = {}
 
     def is_true(self, term: Term) -> bool:
         return self.of(term) is TRUE
 
     def of(self, term: Term, bound: Mapping[Term, Term] | None = None) -> Term:
         """The constant that a term is, its free variables being `bound`."""
-        return self._of(term, bound or {}, {})
+        return self._of(term, bound or {})
 
-    def _of(self, term: Term, bound: Mapping[Term, Term], memo: dict[Term, Term]) -> Term:
+    def _of(self, term: Term, bound: Mapping[Term, Term]) -> Term:
         if term.operator in CONSTANT:
             return term
-        known = memo if free_variables(term) else self._known
-        found = known.get(term)
-        if found is None:
-            found = known[term] = self._computed(term, bound, memo)
-        return found
+        # The key has only the variables that the term mentions. Otherwise nested quantifiers take exponential time.
+        key = (term, *(bound.get(name) for name in free_variables(term)))
+        value = self._values.get(key)
+        if value is None:
+            value = self._values[key] = self._computed(term, bound)
+        return value
 
-    def _computed(self, term: Term, bound: Mapping[Term, Term], memo: dict[Term, Term]) -> Term:
+    def _computed(self, term: Term, bound: Mapping[Term, Term]) -> Term:
         def of(part: Term) -> Term:
-            return self._of(part, bound, memo)
+            return self._of(part, bound)
 
         match term.operator, term.arguments:
             case "variable", _:
@@ -398,12 +399,33 @@ class Evaluation:
             case "*", (left, right):
                 return number(of(left).value * of(right).value, term.sort)
             case "forall" | "exists", (*variables, body):
-                each = (
-                    self._of(body, {**bound, **dict(zip(variables, chosen, strict=True))}, {}) is TRUE
-                    for chosen in product(*(self.universe[one.sort] for one in variables))
-                )
-                return truth(all(each) if term.operator == "forall" else any(each))
+                is_existential = term.operator == "exists"
+                if not all(self.universe[name.sort] for name in variables):
+                    return truth(not is_existential)
+                outer = {name: value for name, value in bound.items() if name not in variables}
+                return truth(self._can_equal(is_existential, body, variables, outer) == is_existential)
         raise TypeError(f"not evaluated: {term}")
+
+    def _can_equal(self, target: bool, body: Term, unbound: list[Term], bound: Mapping[Term, Term]) -> bool:
+        """Search by backtracking for values of the `unbound` variables that give `body` the value `target`."""
+        if (value := self._evaluate_partially(body, bound)) is not None:
+            return value == target
+        first, *rest = unbound
+        return any(self._can_equal(target, body, rest, {**bound, first: value}) for value in self.universe[first.sort])
+
+    def _evaluate_partially(self, term: Term, bound: Mapping[Term, Term]) -> bool | None:
+        """Evaluate a formula in three-valued logic. Return None if its value depends on an unbound variable."""
+        if all(name in bound for name in free_variables(term)):
+            return self._of(term, bound) is TRUE
+        if term.operator not in ("not", "and", "or", "=>"):
+            return None
+        values = [self._evaluate_partially(part, bound) for part in term.arguments]
+        if term.operator in ("not", "=>") and values[0] is not None:
+            values[0] = not values[0]
+        deciding = term.operator != "and"
+        if deciding in values:
+            return deciding
+        return None if None in values else not deciding
 
     def table(self, view: View, symbol: str) -> dict[Place, Term]:
         """What a view says of a symbol, at every place. At which numbers something may be under way is read off the
