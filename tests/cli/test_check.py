@@ -281,16 +281,9 @@ def test_small_memory_limit_without_unit_warns(amount: str, is_doubted: bool) ->
 def test_liveness_checkpoint_resumes_and_reports_its_size(tmp_path: Path) -> None:
     asked = RAFT, "--within", "5 nodes, term <= 2", "-p", "there_is_a_leader", "--resume", str(tmp_path / "kept")
     assert run(*asked, "--memory", "1M").returncode == UNKNOWN
-    with subprocess.Popen(
-        cli_command("check", *asked, "--progress"),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env=cli_environment(),
-    ) as process:
-        assert any("5 nodes: there_is_a_leader: " in line for line in process.stderr)
-        process.send_signal(signal.SIGINT)
-        first, _ = process.communicate()
+    # This limit lets the safety search finish, and stops the liveness search.
+    first = run(*asked, "--memory", "4M").stdout
+    assert "there_is_a_leader: a checkpoint of" in first
     assert "resumed from depth" in first and "MiB is saved in" in first
     assert "resumed from depth" not in run(*asked, "--memory", "6M").stdout
 
