@@ -10,6 +10,7 @@ from oneleader.cli.main import app
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
+from oneleader.tools.compare import proofs
 from oneleader.tools.report import certificates
 from tests.support.commands import run_cli
 
@@ -67,6 +68,7 @@ def test_every_command_is_covered():
 def test_command_gives_a_verdict_or_a_clear_refusal(name, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(certificates, "ProofOptions", partial(ProofOptions, (2, None), seconds=0.1, search_seconds=0.5))
+    monkeypatch.setattr(proofs, "SEARCH_SECONDS", 0.5)
     spec = tmp_path / f"{name}.elect"
     spec.write_text(shrink(name), encoding="utf-8")
     load(spec)

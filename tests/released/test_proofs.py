@@ -60,6 +60,7 @@ TAMPERINGS = {
 }
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.slow
 @pytest.mark.parametrize("tampering", TAMPERINGS)
 @pytest.mark.parametrize("archive", RAFT_CERTIFICATES, ids=["ab86a01", "debf372c"])

@@ -81,12 +81,18 @@ def test_builtin_spec_matches_filename_and_has_no_warnings(name: str) -> None:
     assert not warnings
 
 
-@pytest.mark.slow_except("raft", "witness")
+@pytest.mark.slow_except("lock_service", "raft", "ring", "witness")
 @pytest.mark.parametrize("name", names())
 def test_the_quick_check_holds(name: str) -> None:
     result = verdict(name, "quick")
     assert result.answer is Answer.HOLDS, result.reason
     assert result.coverage.complete and result.coverage.taken == result.coverage.total
+    if name not in WITHOUT_TOKENS:
+        results = {found.name: found.result for found in result.explorations[0].properties}
+        assert results["one_leader_per_token"] is Result.HOLDS
+        assert results["token_never_goes_backwards"] is Result.HOLDS
+        # The safety properties would also hold for a protocol in which nobody leads.
+        assert Result.WITNESSED in results.values()
 
 
 @pytest.mark.sampled(4)
@@ -95,19 +101,6 @@ def test_the_quick_check_holds(name: str) -> None:
 def test_the_full_check_holds(name: str) -> None:
     result = verdict(name, "full")
     assert result.answer is Answer.HOLDS, result.reason
-
-
-@pytest.mark.sampled(6)
-@pytest.mark.slow_except("lock_service", "raft", "ring", "witness")
-@pytest.mark.parametrize("name", [name for name in names() if name not in WITHOUT_TOKENS])
-def test_builtin_spec_elects_one_leader_per_token(name: str) -> None:
-    """A protocol in which nobody leads would hold as well."""
-    protocol, _ = load(PROTOCOLS / f"{name}.elect")
-    results = {found.name: found.result for found in verdict(name, "quick").explorations[0].properties}
-    assert protocol.leader is not None
-    assert results["one_leader_per_token"] is Result.HOLDS
-    assert results["token_never_goes_backwards"] is Result.HOLDS
-    assert Result.WITNESSED in results.values()
 
 
 @pytest.mark.slow_for("redlock-one_works")

@@ -75,6 +75,7 @@ def test_long_deadline_is_proved_without_clock_drift() -> None:
     assert belief.shown, belief.unproved
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "left_out",

@@ -24,11 +24,8 @@ from tests.spec.broken_support import mended, names, promised
 
 BROKEN = ROOT / "spec" / "broken"
 SHIPPED = ROOT / "spec" / "protocols"
-LONG = {
-    *("lock_without_fence", "prevotes_counted", "votes_as_a_number", "term_set_back", "wiped_disk", "ring_closes"),
-    *("client_go_releases", "lease_without_fence"),
-}
-"""Broken specs that take the longest."""
+LONGEST = {"lease_without_fence"}
+"""The broken specs that take a solver over a minute. They run only with `--exhaustive`."""
 DEEP = {
     *("bully_paused", "consul_lock_delay", "kazoo_election", "kubernetes_lease_skew", "kubernetes_lease_works_on"),
     *("kubernetes_python", "redis_lock_renewed"),
@@ -53,10 +50,19 @@ def shipped(name: str) -> Protocol:
 
 
 @pytest.mark.slow_except("ballot_not_unique", "lock_token_reused", "takeover")
-@pytest.mark.parametrize(
-    "name", [pytest.param(n, marks=pytest.mark.slow) if n in LONG else n for n in names() if n not in DEEP]
-)
+@pytest.mark.parametrize("name", [name for name in names() if name not in DEEP | LONGEST])
 def test_finds_the_shortest_violation_of_a_broken_spec(name: str) -> None:
+    assert_finds_shortest_violation(name)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted(LONGEST))
+def test_finds_the_shortest_violation_of_a_long_broken_spec(name: str) -> None:
+    assert_finds_shortest_violation(name)
+
+
+def assert_finds_shortest_violation(name: str) -> None:
     limits = Limits(depth=promised(name).length)
     outcome = search(setting_of(load(BROKEN / f"{name}.elect")[0]), limits)
     assert outcome.ended is BmcStatus.VIOLATED

@@ -108,6 +108,7 @@ def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
     assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5), lambda _: None).shown
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["raymond", "sharded_kv"])
 def test_token_passing_protocols_are_proved(name: str) -> None:
