@@ -134,7 +134,12 @@ def _format_members(node: Node, electorate: MembershipManager) -> str:
     for member in electorate.members():
         address = node.settings.addresses.get(member)
         is_reachable = member == node.settings.me or node.transport.connected(member)
-        role = "leader" if leader is not None and leader.node == str(member) else "" if is_reachable else "unreachable"
+        if leader is not None and leader.node == str(member):
+            role = "leader"
+        elif is_reachable:
+            role = ""
+        else:
+            role = "unreachable"
         lines.append(f"{member}  {address or 'address unknown'}  {role}".rstrip())
     return "\n".join(lines)
 

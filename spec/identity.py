@@ -397,7 +397,9 @@ def _encode_event(event: Event) -> list[str]:
 
 def _encode_configured_value(variable: Variable) -> list[Form]:
     """Return a marker if the initial value comes from the configuration, as for `given` and `founders`."""
-    return [variable.given.value] if variable.given else [FOUNDERS] if variable.founders else []
+    if variable.given:
+        return [variable.given.value]
+    return [FOUNDERS] if variable.founders else []
 
 
 def _encode_message(message: Message) -> Form:

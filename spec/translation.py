@@ -57,9 +57,12 @@ def _normalize_line(text: str, top: bool) -> str:
 def _apply_idioms(text: str, shapes: Idioms) -> Iterator[str]:
     for pattern, replacement in shapes:
         match = re.fullmatch(pattern, text)
-        reshaped = (
-            text if match is None else match.expand(replacement) if isinstance(replacement, str) else replacement(match)
-        )
+        if match is None:
+            reshaped = text
+        elif isinstance(replacement, str):
+            reshaped = match.expand(replacement)
+        else:
+            reshaped = replacement(match)
         if reshaped != text:
             yield reshaped
 

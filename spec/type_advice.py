@@ -13,9 +13,14 @@ def as_condition(tree: syntax.Expression, of: Type, names: Names) -> str:
     """Suggest an explicit comparison for a set, number or option that is used as a truth value."""
     if not isinstance(tree, syntax.NameOf | syntax.FieldOf | syntax.IndexOf):
         return ""
-    empty_value = (
-        "{}" if isinstance(of, SetType) else "none" if isinstance(of, OptionType) else "0" if is_number(of) else ""
-    )
+    if isinstance(of, SetType):
+        empty_value = "{}"
+    elif isinstance(of, OptionType):
+        empty_value = "none"
+    elif is_number(of):
+        empty_value = "0"
+    else:
+        empty_value = ""
     return f"write `{names.text(tree.span)} != {empty_value}`" if empty_value else ""
 
 

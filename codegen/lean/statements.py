@@ -310,7 +310,10 @@ def _is_as_typed(value: Expression, protocol: Protocol) -> bool:
 
 
 def _inside(source: Type, other: Type) -> bool:
-    source = source.of if isinstance(source, OptionType) else source.value if isinstance(source, MapType) else source
+    if isinstance(source, OptionType):
+        source = source.of
+    elif isinstance(source, MapType):
+        source = source.value
     if isinstance(other, OptionType | MapType):
         return _inside(source, other.of if isinstance(other, OptionType) else other.value)
     if not isinstance(other, IntType):

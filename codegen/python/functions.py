@@ -100,7 +100,9 @@ def key_of(event: Event) -> EventKey:
 
 def _handler_name(event: EventKey) -> str:
     sort, name = event
-    return "on_start" if sort is OnStart else f"on_timeout_{name}" if sort is OnTimeout else f"on_{name}"
+    if sort is OnStart:
+        return "on_start"
+    return f"on_timeout_{name}" if sort is OnTimeout else f"on_{name}"
 
 
 def event_parameters(event: Event) -> tuple[Local, ...]:

@@ -107,7 +107,9 @@ def evaluate_partially(expression: Expression, scope: KnownScope) -> Value:
             equal = [
                 UNKNOWN if UNKNOWN in (value, a) else _eval_compare(Comparison.EQUAL, value, a) for a in alternatives
             ]
-            return True if True in equal else UNKNOWN if UNKNOWN in (value, *equal) else False
+            if True in equal:
+                return True
+            return UNKNOWN if UNKNOWN in (value, *equal) else False
         case Everyone():
             return frozenset(range(scope.model.size(expression.type.of.kind)))
         case Size():

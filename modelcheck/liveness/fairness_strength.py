@@ -27,4 +27,6 @@ def strength_of(model: Model, fairness: Fairness, action: Action) -> Strength | 
             if isinstance(event, OnInput) is not (promise.what is ActionClass.INPUT):
                 continue
         strengths.add(promise.strength)
-    return Strength.STRONG if Strength.STRONG in strengths else Strength.WEAK if strengths else None
+    if Strength.STRONG in strengths:
+        return Strength.STRONG
+    return Strength.WEAK if strengths else None

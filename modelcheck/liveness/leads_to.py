@@ -227,7 +227,12 @@ def _search(
         if fairness.calm and not is_unconditional:
             reached.explore(Phase.FAULTY)
             faulty = copy_edges(reached)
-        phase = Phase.LEFT if leaving else Phase.CALM if fairness.calm else Phase.FAULTY
+        if leaving:
+            phase = Phase.LEFT
+        elif fairness.calm:
+            phase = Phase.CALM
+        else:
+            phase = Phase.FAULTY
         if clocks is not None and clocks.delay is not None:
             states.ignore_links()  # the messages on a full link are delivered first
         pause, done, trace = FIRST_LASSO_SEARCH_STATES, False, None

@@ -262,7 +262,12 @@ class Graph:
             pause: The index of the state before which to pause. The next call resumes there.
         """
         steps_of_all = self.of.core.graph_steps_of_all
-        waiting = PROMPT if prompt else APART if apart else 0
+        if prompt:
+            waiting = PROMPT
+        elif apart:
+            waiting = APART
+        else:
+            waiting = 0
         self.run(lambda: steps_of_all(self.handle, int(phase), waiting, int(until), pause))
         return pause >= len(self)
 

@@ -155,7 +155,12 @@ class _CrashedSuffix:
                 if normalized is not None and not waits and normalized not in self.numbers:
                     self.numbers[normalized] = len(states)
                     states.append(normalized)
-                target = WAITS if waits else BEYOND if normalized is None else self.numbers[normalized]
+                if waits:
+                    target = WAITS
+                elif normalized is None:
+                    target = BEYOND
+                else:
+                    target = self.numbers[normalized]
                 self.rows.append((index, target, self.actions.setdefault(action, len(self.actions)), shifts))
         return True
 

@@ -258,5 +258,10 @@ def _check_with_reference(prepared: Model, claim: Property, limits: Limits) -> S
         asked, ended, bounds = reference.check_stays_with_quorum(prepared, timed, watch_of(limits))
     except SearchStoppedError as stop:
         return StaysResult(claim, None, "", prepared.spared, engine="python", stopped=stop.status)
-    holds, reason = (None, RESTLESS) if not asked else (False, ENDS) if ended else (True, KEEPS)
+    if not asked:
+        holds, reason = (None, RESTLESS)
+    elif ended:
+        holds, reason = (False, ENDS)
+    else:
+        holds, reason = (True, KEEPS)
     return StaysResult(claim, holds, reason, prepared.spared, bounds=tuple(sorted(bounds)), engine="python")

@@ -159,4 +159,6 @@ def _truth(expression: Expression, scope: Scope) -> Value:
 def _combine_truths(values: Iterator[Value] | tuple[Value, ...], settles: bool) -> Value:
     """Return the three-valued disjunction of the values if `settles` is true, and otherwise their conjunction."""
     distinct = set(values)
-    return settles if settles in distinct else UNKNOWN if UNKNOWN in distinct else not settles
+    if settles in distinct:
+        return settles
+    return UNKNOWN if UNKNOWN in distinct else not settles

@@ -205,9 +205,8 @@ def check(e: EmitContext) -> str:
         for number, item in enumerate(e.properties)
         if not item.in_step and not e.reductions.partial_order
     ]
-    kinds = ", ".join(
-        "WITNESS" if not p.is_violation else "VIOLATED_STEP" if p.in_step else "VIOLATED_STATE" for p in e.properties
-    )
+    violation_kinds = {True: "VIOLATED_STEP", False: "VIOLATED_STATE"}
+    kinds = ", ".join(violation_kinds[item.in_step] if item.is_violation else "WITNESS" for item in e.properties)
     return (
         f"static const uint8_t model_property_kinds[] = {{{kinds}}};\n"
         "static void model_check(struct worker *w, const uint64_t *state)\n{\n"

@@ -119,7 +119,9 @@ def _swap_index(index: int, dim: Dim, a: int, b: int) -> int:
         bits = (index >> a & 1, index >> b & 1)
         return index if bits[0] == bits[1] else index ^ (1 << a | 1 << b)
     process = index - dim.first
-    return b + dim.first if process == a else a + dim.first if process == b else index
+    if process == a:
+        return b + dim.first
+    return a + dim.first if process == b else index
 
 
 def pair_number(a: int, b: int) -> int:

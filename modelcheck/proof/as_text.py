@@ -173,9 +173,12 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
             for obligation in size.answers:
                 if not obligation.shown:
                     answer = obligation.answer
-                    outcome = (
-                        "is false" if answer == "sat" else "timed out" if answer in UNDECIDED else f"gave {answer}"
-                    )
+                    if answer == "sat":
+                        outcome = "is false"
+                    elif answer in UNDECIDED:
+                        outcome = "timed out"
+                    else:
+                        outcome = f"gave {answer}"
                     goals = ", ".join(obligation.open)
                     yield f'{size.description}: the obligation "{obligation.file.title}" {outcome} for {goals}'
         if part.lacking is not None and not part.shown:

@@ -143,7 +143,12 @@ class ProofFile(Part):
 
 def proof_to_json(proof: Proof, violated: bool, reason: str, trace: Trace | None, seconds: float) -> dict[str, Any]:
     """Convert a proof to JSON-serializable values. `violated` says whether `trace` or `reason` is a real violation."""
-    answer = VIOLATED if violated else PROVED if proof.proved else UNKNOWN
+    if violated:
+        answer = VIOLATED
+    elif proof.proved:
+        answer = PROVED
+    else:
+        answer = UNKNOWN
     refuted = trace.violation.property if violated and trace is not None and trace.violation is not None else None
     return to_builtins(
         ProofFile(
@@ -279,7 +284,9 @@ class RecheckFile(Part):
 
 def recheck_answer(result: CertificateVerdict) -> str:
     """Return the verdict on a certificate. An error takes precedence over an undecided goal."""
-    return WRONG if result.wrong else NOT_CONFIRMED if result.open else HOLDS
+    if result.wrong:
+        return WRONG
+    return NOT_CONFIRMED if result.open else HOLDS
 
 
 def recheck_to_json(result: CertificateVerdict, about: Protocol | None, seconds: float) -> dict[str, Any]:

@@ -375,7 +375,12 @@ def _describe_scene(scene: StepDescription, room: int) -> Iterator[Line]:
     """Yield the description of a scene, wrapped to `room` columns."""
     first, *more = wrap_text(scene.title, room, "    ")
     style = FAULT if scene.is_fault else TITLE
-    sent_in = "" if scene.sent_in is None else f"sent in step {scene.sent_in}" if scene.sent_in else "sent at the start"
+    if scene.sent_in is None:
+        sent_in = ""
+    elif scene.sent_in:
+        sent_in = f"sent in step {scene.sent_in}"
+    else:
+        sent_in = "sent at the start"
     beside = bool(sent_in) and not more and len(first) + len(sent_in) + 3 <= room
     yield [(first, style), (f" ({sent_in})", NUMBER)] if beside else [(first, style)]
     yield from ([(part, style)] for part in more)

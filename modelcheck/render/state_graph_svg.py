@@ -171,7 +171,12 @@ def _draw_depths(graph: StateGraph, boxes: dict[int, Box]) -> Iterator[str]:
 def _draw_state(graph: StateGraph, number: int, box: Box, show_labels: bool) -> Iterator[str]:
     node = graph.nodes[number]
     violations = [*node["violates"], *node["fails"]]
-    style = "state wrong" if violations else "state leads" if node["leaders"] else "state"
+    if violations:
+        style = "state wrong"
+    elif node["leaders"]:
+        style = "state leads"
+    else:
+        style = "state"
     style += " stopped" if node["cut"] else ""
     tooltip = [f"state {number}, {node['depth']} steps from the start", node["label"]]
     tooltip += [f"leader: {node['leaders']}"] if node["leaders"] else []

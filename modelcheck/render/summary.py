@@ -93,7 +93,9 @@ def classify(result: PropertyResult) -> str:
     if result.kind == STANDARD:
         return SANITY if result.name == FAILURE else SAFETY
     kind = PropertyKind(result.kind)
-    return LIVENESS if kind in LIVENESS_KINDS else SANITY if kind is PropertyKind.REACHABLE else SAFETY
+    if kind in LIVENESS_KINDS:
+        return LIVENESS
+    return SANITY if kind is PropertyKind.REACHABLE else SAFETY
 
 
 def _group_by_column(verdicts: Sequence[Verdict]) -> dict[Column, list[Exploration]]:

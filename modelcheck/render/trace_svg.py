@@ -197,7 +197,12 @@ def _draw_lifelines(
 
 
 def _draw_segment(x: float, top: float, bottom: float, standing: ProcessStatus) -> Iterator[str]:
-    kind = "down" if not standing.up else "cut" if standing.cut_off else "life"
+    if not standing.up:
+        kind = "down"
+    elif standing.cut_off:
+        kind = "cut"
+    else:
+        kind = "life"
     yield f'<line class="{kind}" x1="{x:.1f}" y1="{top:.1f}" x2="{x:.1f}" y2="{bottom:.1f}"/>'
     if standing.token is not None:
         kind = "leading apart" if standing.cut_off else "leading"

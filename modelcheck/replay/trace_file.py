@@ -215,9 +215,12 @@ def read_trace(text: str, protocol: Protocol) -> SavedTrace:
         if re.search(rf'"{FORMAT}"\s*:', text.partition("\n")[0]):
             raise TraceError("this trace was recorded by a node; use `oneleader validate-trace` for it") from None
         raise TraceError(f"not a valid trace file: {error}") from None
-    version = (
-        BOUNDED_RESPONSE_VERSION if file.calm_after is not None else VERSION if file.at_rest is None else STAYS_VERSION
-    )
+    if file.calm_after is not None:
+        version = BOUNDED_RESPONSE_VERSION
+    elif file.at_rest is None:
+        version = VERSION
+    else:
+        version = STAYS_VERSION
     if (file.format, file.version) != (FORMAT, version):
         raise TraceError(f"expected {FORMAT} version {version}, not {file.format} version {file.version}")
     if file.spec.sha256 == protocol.source.sha256:

@@ -64,13 +64,15 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         }
     elif trace.witness:
         shows = {"result": "witnessed", "property": trace.witness, "text": "", "clauses": []}
+    if trace.calm is not None:
+        version = BOUNDED_RESPONSE_VERSION
+    elif trace.settled is None:
+        version = VERSION
+    else:
+        version = STAYS_VERSION
     return {
         "format": FORMAT,
-        "version": BOUNDED_RESPONSE_VERSION
-        if trace.calm is not None
-        else VERSION
-        if trace.settled is None
-        else STAYS_VERSION,
+        "version": version,
         "protocol": protocol.name,
         "spec": {"name": protocol.source.name, "sha256": protocol.source.sha256},
         "sizes": {kind.name: size for kind, size in zip(protocol.kinds, model.sizes, strict=True)},

@@ -180,7 +180,12 @@ def build_models(protocol: Protocol, check: Check, options: Options) -> list[Mod
                 names = stated if without else stated | set(STANDARD_PROPERTIES)
                 if selected is not None and not names & selected:
                     continue
-                only = selected if not without else names if selected is None else names & selected
+                if not without:
+                    only = selected
+                elif selected is None:
+                    only = names
+                else:
+                    only = names & selected
                 model = build_model(
                     protocol, founded_row, sizes, replace(options, faults=active_faults, only=only), stated
                 )

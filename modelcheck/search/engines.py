@@ -120,7 +120,12 @@ def prepare_engine(
                 model, choice, seconds if checkpoint_directory is None else 0.0, checkpoint_directory, spread
             )
         except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
-            option = "--resume" if spread is None else "--on" if spread.team.where else "--disk"
+            if spread is None:
+                option = "--resume"
+            elif spread.team.where:
+                option = "--on"
+            else:
+                option = "--disk"
             option = option if choice.fingerprints is None else "--hash-compaction"
             raise EngineUnavailableError(f"{option} needs the native engine: {problem}") from problem
     if choice.engine is EngineKind.PYTHON:

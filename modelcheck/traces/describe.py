@@ -498,7 +498,12 @@ def describe_sends(model: Model, sent: tuple[Packet, ...]) -> Iterator[str]:
 
 def _describe_ending(trace: Trace) -> Conclusion:
     declared = {claim.name: claim for claim in trace.model.protocol.properties}
-    position = f"after step {len(trace)}" if trace.steps else "in the state" if not trace.is_initial else "at the start"
+    if trace.steps:
+        position = f"after step {len(trace)}"
+    elif not trace.is_initial:
+        position = "in the state"
+    else:
+        position = "at the start"
     if trace.violation is not None:
         violation = trace.violation
         claim = declared.get(violation.property)

@@ -61,10 +61,13 @@ def _find_differing_assumptions(model: Model, protocol: Protocol) -> Iterator[st
             (candidate for candidate in protocol.faults if (candidate.kind, candidate.of) == (fault.kind, fault.of)),
             None,
         )
-        limit = (
-            math.inf if declared is not None and declared.up_to is None else 0 if declared is None else declared.up_to
-        )
-        if (math.inf if fault.up_to is None else fault.up_to) > (limit or 0):
+        if declared is None:
+            limit: float = 0
+        elif declared.up_to is None:
+            limit = math.inf
+        else:
+            limit = declared.up_to
+        if (math.inf if fault.up_to is None else fault.up_to) > limit:
             yield f"the fault `{fault.kind.value}`"
     if model.protocol.timing != protocol.timing:
         yield "the clocks"

@@ -129,4 +129,6 @@ def _report_and_exit(
             print(f"  - {sanitize_line(line)}")
         if len(findings) > MAX_PRINTED_DIFFERENCES:
             print(f"  - and {len(findings) - MAX_PRINTED_DIFFERENCES} more")
-    raise Exit(WRONG if errors else OPEN if unconfirmed else 0)
+    if errors:
+        raise Exit(WRONG)
+    raise Exit(OPEN if unconfirmed else 0)

@@ -119,13 +119,13 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
     for option, (shortest, longest) in zip(("every", "lasting", "asks"), times, strict=True):
         if shortest <= 0 or shortest != longest:
             fail(f"--{option}: expected a single duration greater than 0")
+    default_loss = DEFAULT_FAULT_PROBABILITY if network.loss else 0.0
+    default_duplication = DEFAULT_FAULT_PROBABILITY if network.duplication else 0.0
     link = Link(
         shortest_delay,
         longest_delay,
-        (DEFAULT_FAULT_PROBABILITY if network.loss else 0.0) if request.loss is None else request.loss,
-        (DEFAULT_FAULT_PROBABILITY if network.duplication else 0.0)
-        if request.duplication is None
-        else request.duplication,
+        default_loss if request.loss is None else request.loss,
+        default_duplication if request.duplication is None else request.duplication,
         request.late,
         in_order=not network.reordering,
     )

@@ -161,7 +161,8 @@ def _build_world(protocol: Protocol, request: TuneOptions) -> World:
         pauses = _parse_pauses(request.pauses)
     except DistributionError as error:
         fail(str(error))
-    loss = request.loss if request.loss is not None else DEFAULT_LOSS_PROBABILITY if network.loss else 0.0
+    default_loss = DEFAULT_LOSS_PROBABILITY if network.loss else 0.0
+    loss = default_loss if request.loss is None else request.loss
     return World(
         delay,
         loss,

@@ -163,14 +163,13 @@ class Unrolling:
             return entries
         self._entries_with_send_times = entries
         delay = self.delay
-        return {
+        return entries | {
             name: [
                 Entry(e.present, (*e.columns[:-1], _saturate(_add_ticks(e.columns[-1], moment), delay)))
                 for e in relation_entries
             ]
-            if name in self._links_by_name
-            else relation_entries
             for name, relation_entries in entries.items()
+            if name in self._links_by_name
         }
 
     def _define_ticks(self, moment: int) -> list[str]:

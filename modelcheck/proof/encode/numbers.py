@@ -71,7 +71,9 @@ def term_sort_key(term: Term | None) -> str:
 def format_offset_term(base: Term | None, offset: int) -> str:
     if base is None:
         return str(offset)
-    return repr(base) + (f" + {offset}" if offset > 0 else f" - {-offset}" if offset < 0 else "")
+    if offset == 0:
+        return repr(base)
+    return f"{base!r} + {offset}" if offset > 0 else f"{base!r} - {-offset}"
 
 
 def format_application(name: str, arguments: Iterable[object]) -> str:

@@ -362,16 +362,14 @@ class CnfBuilder:
             result = self._atoms[key] = self.fresh(meaning)
         return result
 
+    def _list_cases(self, argument: Term) -> Sequence[tuple[int, Term]]:
+        if argument.sort in NUMERIC:
+            return [(TRUE_LITERAL, argument)]
+        return self._boolean_cases(argument) if argument.sort == BOOL else self.values(argument)
+
     def _enumerate_arguments(self, arguments: tuple[Term, ...]) -> list[tuple[int, tuple[Term, ...]]]:
         """Enumerate the values of the finite arguments, each with its condition. Numeric arguments are unchanged."""
-        ranges = [
-            [(TRUE_LITERAL, argument)]
-            if argument.sort in NUMERIC
-            else self._boolean_cases(argument)
-            if argument.sort == BOOL
-            else self.values(argument)
-            for argument in arguments
-        ]
+        ranges = [self._list_cases(argument) for argument in arguments]
         return [
             (self.all_of(when for when, _ in chosen), tuple(value for _, value in chosen))
             for chosen in product(*ranges)

@@ -304,8 +304,8 @@ def _declare_quorums(setting: Setting) -> Iterator[str]:
             smallest: list[Text] = []
             for quorum in minimal_quorums(setting, kind):
                 inside: list[Text] = [names[index] for index in sorted(quorum)]
-                smallest.append(["and", *inside] if len(inside) > 1 else inside[0] if inside else "true")
-            body: Text = ["or", *smallest] if len(smallest) > 1 else smallest[0] if smallest else "false"
+                smallest.append(_join_operands("and", inside, empty="true"))
+            body = _join_operands("or", smallest, empty="false")
             yield format_sexpr(["define-fun", f"quorum/{kind}", parameters, BOOL, body])
     for system in setting.quorum_systems.values():
         yield f"\n; {system.definition.name} of any number of {system.kind}s"
@@ -350,3 +350,10 @@ def largest_literal(terms: Iterable[Term]) -> int:
     seen: set[Term] = set()
     parts = (p for term in terms for p in subterms(term, seen) if p.operator == "number" and p.sort != INTEGER)
     return max((part.value for part in parts), default=0)
+
+
+def _join_operands(operator: str, operands: list[Text], *, empty: str) -> Text:
+    """Apply an associative operator, which SMT-LIB allows only for two or more operands."""
+    if not operands:
+        return empty
+    return operands[0] if len(operands) == 1 else [operator, *operands]

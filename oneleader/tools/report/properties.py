@@ -59,7 +59,12 @@ def group_properties(properties: Iterable[PropertyRow]) -> dict[str, list[Proper
         if result.kind == STANDARD:
             group = SANITY if result.name in (FAILURE, SOMEBODY_LEADS) else SAFETY
         else:
-            group = LIVENESS if result.kind in LIVENESS_KIND_NAMES else SANITY if result.kind == REACHABLE else SAFETY
+            if result.kind in LIVENESS_KIND_NAMES:
+                group = LIVENESS
+            elif result.kind == REACHABLE:
+                group = SANITY
+            else:
+                group = SAFETY
         groups[HEADINGS[group]].append(result)
     return {heading: members for heading, members in groups.items() if members}
 

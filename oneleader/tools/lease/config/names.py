@@ -123,7 +123,12 @@ def classify(entry: Entry) -> Candidate | None:
     if timing := _TIMING.search(full_name):
         role = next(role for role in TIMING_ROLES if timing[role.value])
         # kube-vip takes plain seconds.
-        unit = "ms" if timing["milliseconds"] else "s" if timing["seconds"] or prefix in ("vip", "kube vip") else None
+        if timing["milliseconds"]:
+            unit = "ms"
+        elif timing["seconds"] or prefix in ("vip", "kube vip"):
+            unit = "s"
+        else:
+            unit = None
         is_key = entry.origin is Origin.KEY
         # A top-level `lease_duration` is how Vault describes a secret.
         is_bare = not prefix and not (is_key and (scope or entry.name == "lease_duration"))

@@ -212,7 +212,9 @@ def _parse_boolean(member: Candidate) -> bool | None:
     if member.entry.problem is not None:
         return None
     text = "true" if member.entry.value is None else member.entry.value.strip().lower()
-    return True if text in _TRUE else False if text in _FALSE else None
+    if text in _TRUE:
+        return True
+    return False if text in _FALSE else None
 
 
 def _find_off_switch(group: Group, is_template: bool) -> Candidate | None:
