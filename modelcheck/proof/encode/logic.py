@@ -110,7 +110,7 @@ def _join(operator: str, parts: Iterable[Term], unit: Term, zero: Term) -> Term:
                 return zero
             if operand is not unit:
                 operands[operand] = None
-    if any(negation(operand) in operands for operand in operands):
+    if any(operand.operator == "not" and operand.arguments[0] in operands for operand in operands):
         return zero
     if not operands:
         return unit
@@ -204,7 +204,8 @@ def _quantify(quantifier: str, variables: tuple[Term, ...], body: Term) -> Term:
         return body
     variables, body = _pull_quantifier(quantifier, variables, body)
     body = _apply_one_point_rule(quantifier, variables, body)
-    variables = tuple(bound for bound in variables if bound in set(subterms(body)))
+    used = collect_variables(body)
+    variables = tuple(bound for bound in variables if bound in used)
     if not variables:
         return body
     if body.operator == quantifier:
@@ -217,7 +218,7 @@ def _pull_quantifier(quantifier: str, variables: tuple[Term, ...], body: Term) -
     if quantifier == "forall" and body.operator == "=>" and body.arguments[1].operator == "forall":
         condition, consequence = body.arguments
         *inner, rest = consequence.arguments
-        if not set(inner) & {*variables, *subterms(condition)}:
+        if not set(inner) & {*variables, *collect_variables(condition)}:
             return (*variables, *inner), implication(condition, rest)
     return variables, body
 
@@ -235,7 +236,7 @@ def _apply_one_point_rule(quantifier: str, variables: tuple[Term, ...], body: Te
             if part.operator != "=":
                 continue
             for target, value in (part.arguments, part.arguments[::-1]):
-                if target in variables and target not in set(subterms(value)):
+                if target in variables and target not in collect_variables(value):
                     body = substitute(body, {target: value})
                     break
             else:
