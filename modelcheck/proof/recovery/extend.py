@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache
+from functools import lru_cache, partial
 
 from oneleader.modelcheck.proof.discharge import Tell, discharge
 from oneleader.modelcheck.proof.encode.claims import Claim
@@ -28,7 +28,7 @@ from oneleader.modelcheck.proof.recovery.schedule import (
     find_unsupported,
     list_recovers,
 )
-from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
 from oneleader.spec.protocol import Protocol
 
 LEMMA_SIZE = 3
@@ -77,12 +77,20 @@ def is_election_promising(protocol: Protocol) -> bool:
 
 def instantiate(proof: Proof, size: int | None) -> tuple[Setting, Sequence[Claim]]:
     """Return the setting and the invariant of a proof for one size."""
-    setting = proof.setting(size)
-    return setting, build_invariant(setting, proof.clauses).claims
+    return _instantiate(proof.protocol, proof.clauses, proof.assumptions, size)
+
+
+@lru_cache(maxsize=8)
+def _instantiate(
+    protocol: Protocol, clauses: tuple[str, ...], assumptions: Assumptions, size: int | None
+) -> tuple[Setting, Sequence[Claim]]:
+    """Return the same claims for every goal and for the certificate, so that they are encoded only once."""
+    setting = make_proof_setting(protocol, expand_size(protocol, size), assumptions)
+    return setting, build_invariant(setting, clauses).claims
 
 
 def _prove(proof: Proof, goal: str, sizes: Sequence[int | None], wanted: ProofOptions) -> list[RecoveryProof]:
-    return prove_goal(cache(lambda size: instantiate(proof, size)), goal, sizes, wanted.seconds)
+    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds)
 
 
 def _add_lemmas(proof: Proof, wanted: ProofOptions, notify: Tell) -> Proof | None:

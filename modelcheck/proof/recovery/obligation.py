@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
+from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.expressions import encode_is_quorum, encode_leadership
@@ -170,14 +171,10 @@ class RecoveryObligation:
         return encode_leadership(self.rounds.setting, self.rounds.before, process)[1]
 
     def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[Term]:
-        """Yield the clauses that do not mention messages, with those about past leaders applied to the last one."""
+        """Yield what is known about the state in which a schedule starts."""
         before, last_leader = base_view(setting), apply("last-leader", self.rounds.sort)
         for claim in invariant:
-            formula = claim.holds(before)
-            for clause in formula.arguments if formula.operator == "and" else (formula,):
-                fact = _instantiate_history(clause, last_leader)
-                if not any(part.name.startswith("sent/") or _is_number_variable(part) for part in subterms(fact)):
-                    yield fact
+            yield from _encode_clauses(setting, claim, last_leader)
         if setting.crashes:
             yield self.rounds.all_survivors(lambda p: before(f"{self._kind.name}/up", (p,)))
         if setting.protocol.leader is not None:
@@ -208,6 +205,23 @@ class RecoveryObligation:
             goals = [self._has_leader(view, is_new=True) for view in views]
         accepts_old_leader = truth(self.goal == CAN_ELECT_OR_HAS_LEADER)
         return disjunction((*goals, conjunction((accepts_old_leader, self._has_leader(views[0], is_new=False)))))
+
+
+_clauses_by_claim: WeakKeyDictionary[Claim, tuple[Term, ...]] = WeakKeyDictionary()
+"""A claim belongs to one setting, so all goals and groups of survivors can share its clauses."""
+
+
+def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[Term, ...]:
+    """Return the clauses that do not mention messages, with those about past leaders applied to the last one."""
+    if claim not in _clauses_by_claim:
+        formula = claim.holds(base_view(setting))
+        clauses = formula.arguments if formula.operator == "and" else (formula,)
+        _clauses_by_claim[claim] = tuple(
+            fact
+            for fact in (_instantiate_history(clause, last_leader) for clause in clauses)
+            if not any(part.name.startswith("sent/") or _is_number_variable(part) for part in subterms(fact))
+        )
+    return _clauses_by_claim[claim]
 
 
 def _is_number_variable(term: Term) -> bool:
