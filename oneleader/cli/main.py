@@ -6,6 +6,7 @@ is imported only when the command runs, which keeps `--help` fast.
 
 from __future__ import annotations
 
+import gc
 import sys
 import traceback
 from collections.abc import Callable, Mapping
@@ -55,6 +56,9 @@ COMMANDS: Mapping[str, type] = {
 
 MODULES = {"try": "try_elector"}
 """The modules of commands whose names are Python keywords."""
+
+GC_THRESHOLD_OBJECTS = 50_000
+"""The allocations between garbage collections. With Python's default, they take an eighth of the time of a proof."""
 
 
 def _make_runner(name: str) -> Callable[[Any], None]:
@@ -112,6 +116,7 @@ def main() -> None:
         # The terminal's encoding may lack characters that a spec uses, which must not stop the command.
         sys.stdout.reconfigure(errors="replace")
     filter_standard_streams()
+    gc.set_threshold(GC_THRESHOLD_OBJECTS)
     try:
         sys.exit(app.main(standalone_mode=False))
     except (click.Abort, KeyboardInterrupt):
