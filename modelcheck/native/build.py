@@ -49,10 +49,6 @@ class CompilerNotFoundError(Exception):
     """No C compiler was found."""
 
 
-class RequestedCompilerNotFoundError(CompilerNotFoundError):
-    """The compiler that the user specified was not found. Other compilers may exist."""
-
-
 class CompilationError(Exception):
     """The C compiler did not produce a loadable library. The message gives the reason in one line."""
 
@@ -83,7 +79,7 @@ def find_compilers() -> list[tuple[str, ...]]:
     }
     if not available and (named := get_requested_compiler()):
         variable, command = named
-        raise RequestedCompilerNotFoundError(f"{variable} is set to `{command[0]}`, but that program was not found")
+        raise CompilerNotFoundError(f"{variable} is set to `{command[0]}`, but that program was not found")
     if not available:
         raise CompilerNotFoundError("no C compiler was found")
     return list(available.values())

@@ -111,6 +111,8 @@ class Options:
     """The workers of a sharded search, which can keep states on disk or on other machines."""
     recovery_prover: RecoveryProver | None = None
     """An alternative to the search for `recovers` properties."""
+    python_states: int = 0
+    """The states that the Python engine has already explored in this command. See `no_compiler`."""
 
 
 Watch = Callable[[Model, Progress], None]
@@ -282,8 +284,10 @@ def run_check(
                 limits = replace(limits, seconds=min(proof_seconds, limits.seconds or proof_seconds))
             next_model = None if number + 1 in known else next(iter(models[number + 1 :]), None)
             try:
-                limited = replace(options, limits=limits)
-                explorations.append(known.get(number) or explore(model, limited, watch, remarked, next_model))
+                used_states = options.python_states + no_compiler.count_python_states(explorations)
+                limited = replace(options, limits=limits, python_states=used_states)
+                search = partial(explore, model, limited, watch, remarked, next_model)
+                explorations.append(known.get(number) or search())
             except KeyboardInterrupt:
                 explorations.append(_report_interrupted(model))
             if notify is not None:
@@ -330,9 +334,12 @@ def explore(
     start = take_initial_step(model)
     if start.state is None or start.beyond is not None:
         return _report_bad_initial_state(model)
+    state_limit = no_compiler.compute_state_limit(options.python_states)
     try:
         if options.sampling is None:
-            engine = prepare_engine(model, options.choice, options.limits.seconds, options.kept, options.spread)
+            engine = prepare_engine(
+                model, options.choice, options.limits.seconds, options.kept, options.spread, state_limit
+            )
         else:
             engine = prepare_sampling_engine(model, options.choice, options.sampling)
     except KeyboardInterrupt:
@@ -361,7 +368,7 @@ def explore(
     if (
         engine.is_limited
         and answer is not Answer.VIOLATED
-        and (stop_reason := no_compiler.reason_to_stop(model, outcome))
+        and (stop_reason := no_compiler.reason_to_stop(model, outcome, state_limit))
     ):
         answer, reason = Answer.UNKNOWN, stop_reason
     liveness: tuple[Future, ...] = ()

@@ -17,7 +17,7 @@ from typing import Literal
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError, RequestedCompilerNotFoundError
+from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.checkpoint import (
     BEGAN_ANEW,
     CheckpointedSearch,
@@ -100,6 +100,7 @@ def prepare_engine(
     seconds: float = 0.0,
     checkpoint_directory: Path | None = None,
     spread: Distribution | None = None,
+    state_limit: float = no_compiler.MAX_STATES,
 ) -> Engine:
     """Prepare an engine for a model, falling back to the Python engine if that is allowed.
 
@@ -109,6 +110,7 @@ def prepare_engine(
         seconds: The time limit of the search, or 0 for none.
         checkpoint_directory: The checkpoint directory, if any.
         spread: The workers of a sharded search, if any.
+        state_limit: The limit of the Python engine if no C compiler works. A time limit replaces it.
 
     Raises:
         EngineUnavailableError: The native engine is unavailable, but was requested or is needed by an option.
@@ -132,29 +134,25 @@ def prepare_engine(
         return prepare_python_engine(model)
     try:
         return prepare_native_engine(model, choice, seconds)
-    except CompilerNotFoundError as problem:
+    except (CompilerNotFoundError, CompilationError) as problem:
         if choice.engine is EngineKind.NATIVE:
             raise EngineUnavailableError(str(problem)) from problem
-        is_named = isinstance(problem, RequestedCompilerNotFoundError)
-        remark = f"using the slower Python engine: {problem}" if is_named else no_compiler.HOW_TO_GET_A_COMPILER
-        return prepare_python_engine(model, (remark,), is_limited=not seconds)
-    except CompilationError as problem:
-        if choice.engine is EngineKind.NATIVE:
-            raise EngineUnavailableError(str(problem)) from problem
-        remark = f"using the slower Python engine: {problem}; set CC to a working C compiler"
-        return prepare_python_engine(model, (remark,), is_limited=not seconds)
+        remarks = (no_compiler.describe_fallback(problem),)
+        return prepare_python_engine(model, remarks, state_limit=math.inf if seconds else state_limit)
     except UnsupportedModelError as problem:
         if choice.engine is EngineKind.NATIVE:
             raise EngineUnavailableError(str(problem)) from problem
         return prepare_python_engine(model, (f"using the slower Python engine: {problem}",))
 
 
-def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, is_limited: bool = False) -> Engine:
+def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, state_limit: float = math.inf) -> Engine:
     @contextmanager
     def search(limits: Limits) -> Iterator[RunningSearch]:
-        yield PythonSearch(model, limits, no_compiler.MAX_STATES if is_limited else math.inf)
+        yield PythonSearch(model, limits, state_limit)
 
-    return Engine("python", False, "off: not supported by the Python engine", (), remarks, search, is_limited)
+    return Engine(
+        "python", False, "off: not supported by the Python engine", (), remarks, search, state_limit < math.inf
+    )
 
 
 def prepare_native_engine(

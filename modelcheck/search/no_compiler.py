@@ -5,24 +5,50 @@ count states, so that the verdict is the same on every machine. A time limit or 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from oneleader import format_install_command
 from oneleader.modelcheck.base.outcome import Outcome, Status
 from oneleader.modelcheck.liveness.check import liveness_properties
-from oneleader.modelcheck.native.build import CompilerNotFoundError, find_compilers
+from oneleader.modelcheck.native.build import (
+    CompilationError,
+    CompilerNotFoundError,
+    find_compilers,
+    get_requested_compiler,
+)
+from oneleader.modelcheck.search.verdict import Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 MAX_STATES = 30_000
 MAX_STATES_FOR_LIVENESS = 1_000
 """A liveness check raises the bounds and crashes nodes, and takes about ten times as long as the safety search."""
 
-HOW_TO_GET_A_COMPILER = (
-    "no C compiler was found, so the slower Python engine is used, smallest size first. By default it skips "
-    f"sizes with more than {MAX_STATES:,} states, and liveness properties above {MAX_STATES_FOR_LIVENESS:,} "
-    f"states; install gcc or clang, or ziglang: {format_install_command('compiler')}"
-)
 _NEXT_STEP = "use a C compiler, or pass --engine python to search without this limit"
 TOO_MANY_STATES = f"too many states for the Python engine; {_NEXT_STEP}"
 TOO_MANY_STATES_FOR_LIVENESS = f"too many states for the Python engine to check liveness; {_NEXT_STEP}"
+
+
+def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
+    """Explain why the Python engine is used, what it leaves out, and how to get a compiler."""
+    fix = f"install gcc or clang, or ziglang: {format_install_command('compiler')}"
+    if requested := get_requested_compiler():
+        fix = f"set {requested[0]} to a working C compiler, or unset it and {fix}"
+    elif isinstance(problem, CompilationError):
+        fix = f"set CC to a working C compiler, or {fix}"
+    return (
+        f"using the slower Python engine: {problem}. By default it skips sizes once it has explored {MAX_STATES:,} "
+        f"states in all, and liveness properties above {MAX_STATES_FOR_LIVENESS:,} states; {fix}"
+    )
+
+
+def count_python_states(explorations: Iterable[Exploration]) -> int:
+    outcomes = (exploration.outcome for exploration in explorations if exploration.engine == "python")
+    return sum(outcome.states for outcome in outcomes if outcome is not None)
+
+
+def compute_state_limit(used_states: int) -> int:
+    """Return the limit of the next search. All searches of a command share `MAX_STATES`, but small ones always run."""
+    return max(MAX_STATES - used_states, MAX_STATES_FOR_LIVENESS)
 
 
 def has_compiler() -> bool:
@@ -38,9 +64,9 @@ def sort_by_size(models: list[Model]) -> list[Model]:
     return sorted(models, key=lambda model: (model.for_proofs, sum(model.sizes)))
 
 
-def reason_to_stop(model: Model, outcome: Outcome) -> str | None:
+def reason_to_stop(model: Model, outcome: Outcome, state_limit: int) -> str | None:
     """Return why a model is left undecided after a limited safety search, or None if the limits do not affect it."""
-    if outcome.status is Status.DEPTH and outcome.states > MAX_STATES:
+    if outcome.status is Status.DEPTH and outcome.states > state_limit:
         return TOO_MANY_STATES
     if outcome.status is Status.EXHAUSTED and outcome.states > MAX_STATES_FOR_LIVENESS and liveness_properties(model):
         return TOO_MANY_STATES_FOR_LIVENESS

@@ -23,6 +23,7 @@ from oneleader.modelcheck.search.blocking_bounds import with_what_stops_it
 from oneleader.modelcheck.search.checks import Options, Watch, build_interrupted_verdict, describe_sizes
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
+from oneleader.modelcheck.search.no_compiler import count_python_states
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.total_time import run_until
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
@@ -198,7 +199,11 @@ def run_checks(plan: CheckPlan, listener: Listener = Listener()) -> CheckResult:
     protocol, options = plan.protocol, plan.options
 
     def run_one(check: Check, watch: Watch) -> Verdict:
-        verdict = run_resumable_check(protocol, check, options, watch, remarked=listener.on_remark)
+        earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
+        remaining = replace(options, python_states=count_python_states(earlier))
+        verdict = run_resumable_check(
+            protocol, check, remaining, watch, remarked=listener.on_remark
+        )
         if was_interrupted(verdict):
             return verdict
         return with_what_stops_it(protocol, check, verdict, replace(options, kept=None, spread=None))

@@ -26,7 +26,6 @@ from oneleader.modelcheck.native.emit_context import Goals
 from oneleader.modelcheck.native.shard import add_sharding
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.search.engines import Choice, prepare_engine
-from oneleader.modelcheck.search.no_compiler import HOW_TO_GET_A_COMPILER
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.typecheck import load
@@ -234,7 +233,8 @@ def run(cache: Path, *arguments: str, zig: bool = False, **changes: str) -> subp
 @pytest.mark.slow
 def test_missing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", "--json", PATH=str(tmp_path))
-    assert done.stderr == f"oneleader: {HOW_TO_GET_A_COMPILER}\n"
+    assert done.stderr.startswith("oneleader: using the slower Python engine: no C compiler was found. ")
+    assert done.stderr.endswith("pip install '.[compiler]'\n")
     assert "pip install '.[compiler]'" in done.stderr
     found = json.loads(done.stdout)["explorations"][0]
     assert found["engine"] == "python"
@@ -277,9 +277,10 @@ def test_the_native_engine_cannot_be_forced_without_a_compiler(tmp_path: Path) -
 def test_missing_configured_compiler_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ONELEADER_CC", "nocc -m64")
     said = "ONELEADER_CC is set to `nocc`, but that program was not found"
-    assert prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Choice()).remarks == (
-        f"using the slower Python engine: {said}",
-    )
+    (remark,) = prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Choice()).remarks
+    assert remark.startswith(f"using the slower Python engine: {said}. By default it skips ")
+    assert "set ONELEADER_CC to a working C compiler" in remark
+    assert "[compiler]" in remark
 
 
 @pytest.mark.slow
@@ -287,7 +288,7 @@ def test_missing_configured_compiler_is_reported(monkeypatch: pytest.MonkeyPatch
 def test_failing_compiler_falls_back_to_python_engine(tmp_path: Path) -> None:
     done = run(tmp_path / "cache", CC="false")
     assert done.stderr.startswith("oneleader: using the slower Python engine: the C compiler ")
-    assert done.stderr.endswith("; set CC to a working C compiler\n")
+    assert "; set CC to a working C compiler" in done.stderr
     assert done.stderr.count("\n") == 1
     assert "engine: python" in done.stdout
 

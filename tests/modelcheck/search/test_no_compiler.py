@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native import build
 from oneleader.modelcheck.search import no_compiler
@@ -54,6 +55,14 @@ def test_small_sizes_are_checked_first_and_large_ones_skipped():
     ]
     assert verdict.explorations[2].reason == no_compiler.TOO_MANY_STATES
     assert (verdict.answer, verdict.skipped) == (Answer.UNKNOWN, ("6 nodes",))
+
+
+def test_all_checks_of_a_command_share_the_limit():
+    head = SPEC.format(most=6).partition("check sizes")[0]
+    result = api.check(api.parse(f"{head}check first: 4 nodes\ncheck second: 3 nodes\ncheck third: 2 nodes\n"))
+    reasons = [verdict.explorations[0].reason for verdict in result.verdicts]
+    assert reasons[:2] == [no_compiler.TOO_MANY_STATES_FOR_LIVENESS, no_compiler.TOO_MANY_STATES]
+    assert result.verdicts[2].answer is Answer.HOLDS
 
 
 def test_safety_is_decided_where_liveness_is_left_out():
