@@ -83,7 +83,7 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
         spec.write_text(text, encoding="utf-8")
 
         def run(*command: str) -> FinishedProcess:
-            environment = {"ONELEADER_CACHE": str(directory / "cache"), "PYTHONPATH": ""}
+            environment = {"ONELEADER_CACHE": str(directory / "cache"), "ONELEADER_REUSE": "1", "PYTHONPATH": ""}
             return run_process(command, directory, environment, limit_seconds)
 
         def oneleader(arguments: str) -> FinishedProcess:

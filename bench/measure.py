@@ -80,7 +80,8 @@ def run_process(
             stderr=subprocess.STDOUT,
             cwd=folder,
             # Cache bytecode as a normal installation does, regardless of the caller's environment.
-            env={**os.environ, "PYTHONDONTWRITEBYTECODE": "", **(environment or {})},
+            # A repeated check must search again, unless the benchmark asks for reuse.
+            env={**os.environ, "PYTHONDONTWRITEBYTECODE": "", "ONELEADER_REUSE": "0", **(environment or {})},
         )
         limit = threading.Timer(seconds, process.kill) if seconds is not None else None
         if limit is not None:

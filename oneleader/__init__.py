@@ -5,6 +5,7 @@ application does not load the checker, whose API is in `oneleader.api`."""
 
 import importlib
 import sys
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,6 +15,9 @@ if TYPE_CHECKING:
     from oneleader.runtime.node import Node as Node
 
 __version__ = "0.2.0"
+
+IMPORT_TIME = time.time()
+"""A source file that has changed since this time may differ from the code that is running."""
 
 _EXPORTS = {
     "Node": "oneleader.runtime.node",

@@ -14,6 +14,8 @@ from tests.support.profiles import register_profiles
 
 # The commands print annotations in GitHub Actions, where these tests run too.
 os.environ.pop("GITHUB_ACTIONS", None)
+# No test may depend on what another one has checked or proved before.
+os.environ["ONELEADER_REUSE"] = "0"
 
 register_profiles()
 

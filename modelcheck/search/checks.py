@@ -42,6 +42,7 @@ from oneleader.modelcheck.search.answers import (
     with_futures,
 )
 from oneleader.modelcheck.search.engines import Choice, EngineKind, precompile_search, prepare_engine
+from oneleader.modelcheck.search.reuse import reuse_or_explore
 from oneleader.modelcheck.search.sampling import Sampling, prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given, enumerate_given_values
@@ -250,6 +251,8 @@ def run_check(
     notify: ExplorationCallback | None = None,
     remarked: RemarkCallback | None = None,
     known: Mapping[int, Exploration] = MappingProxyType({}),
+    *,
+    reuse: bool = False,
 ) -> Verdict:
     """Run a check, stopping at the first violation or when interrupted.
 
@@ -261,6 +264,7 @@ def run_check(
         notify: Called with each finished exploration.
         remarked: Called with each remark about the engine before a search starts.
         known: The results of an earlier run, by model index. These models are not explored again.
+        reuse: Whether explorations that hold are stored in the cache directory, and taken from there.
 
     Returns:
         The combined verdict of all explorations.
@@ -287,6 +291,8 @@ def run_check(
                 used_states = options.python_states + no_compiler.count_python_states(explorations)
                 limited = replace(options, limits=limits, python_states=used_states)
                 search = partial(explore, model, limited, watch, remarked, next_model)
+                if reuse and options.sampling is None and options.kept is None and options.spread is None:
+                    search = partial(reuse_or_explore, model, options, search, remarked)
                 explorations.append(known.get(number) or search())
             except KeyboardInterrupt:
                 explorations.append(_report_interrupted(model))

@@ -18,10 +18,12 @@ def run_resumable_check(
     options: Options,
     watch: Watch | None = None,
     remarked: RemarkCallback | None = None,
+    *,
+    reuse: bool = False,
 ) -> Verdict:
-    """Call `run_check`, reusing and saving checkpointed explorations."""
+    """Call `run_check`, reusing and saving checkpointed explorations. `reuse` applies only without a checkpoint."""
     if not is_keeping():
-        return run_check(protocol, check, options, watch, remarked=remarked)
+        return run_check(protocol, check, options, watch, remarked=remarked, reuse=reuse)
     key, numbers = digest_key((protocol, check)), count()
     max_models = 2 * len(build_models(protocol, check, options))  # Proof-only invariants can split each model in two.
     entries = [_ExplorationCache((key, number), options) for number in range(max_models)]

@@ -16,6 +16,7 @@ from typing import Any
 from oneleader.api.errors import InputError, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base import outcome
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
@@ -202,7 +203,7 @@ def run_checks(plan: CheckPlan, listener: Listener = Listener()) -> CheckResult:
         earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
         remaining = replace(options, python_states=count_python_states(earlier))
         verdict = run_resumable_check(
-            protocol, check, remaining, watch, remarked=listener.on_remark
+            protocol, check, remaining, watch, remarked=listener.on_remark, reuse=is_reuse_enabled()
         )
         if was_interrupted(verdict):
             return verdict

@@ -1,0 +1,64 @@
+"""Reuse an exploration that held in an earlier run of the same code, with the same model and options.
+
+Violations and unknown results are never stored, so they always come from a new search.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+
+from oneleader import IMPORT_TIME, modelcheck, spec
+from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE, load_entry, store_entry
+from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
+from oneleader.modelcheck.liveness.check import limit_of
+from oneleader.modelcheck.search.no_compiler import has_compiler
+from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.semantics.model import Model
+
+REUSE_REMARK = f"reusing the results of an identical earlier check; to search again, set {REUSE_VARIABLE}=0"
+SOURCE_SUFFIXES = (".py", ".c", ".h", ".lark")
+
+
+def reuse_or_explore(
+    model: Model, options: object, explore: Callable[[], Exploration], remarked: Callable[[str], None] | None
+) -> Exploration:
+    """Return the stored exploration of a model, or call `explore()`. `options` must hold all of its other inputs."""
+    if not _is_code_unchanged():
+        return explore()
+    key = digest(("exploration", _digest_code(), sys.version, has_compiler(), model, options))
+    shared = (model, model.protocol, *model.protocol.properties)
+    if (text := load_entry(key)) is not None:
+        if remarked is not None:
+            remarked(REUSE_REMARK)
+        stored: Exploration = read(json.loads(text), shared)
+        return stored
+    exploration = explore()
+    if exploration.answer is Answer.HOLDS and not any(map(limit_of, exploration.liveness)) and _is_code_unchanged():
+        with suppress(TypeError, RecursionError):
+            store_entry(key, json.dumps(serialize(exploration, shared), separators=(",", ":")))
+    return exploration
+
+
+def _is_code_unchanged() -> bool:
+    """Return whether the source files are those that this process has loaded."""
+    try:
+        return bool(_list_sources()) and all(path.stat().st_ctime < IMPORT_TIME for path in _list_sources())
+    except OSError:
+        return False
+
+
+@cache
+def _digest_code() -> str:
+    return hashlib.sha256(b"\0".join(path.read_bytes() for path in _list_sources())).hexdigest()
+
+
+@cache
+def _list_sources() -> list[Path]:
+    roots = (Path(package.__path__[0]) for package in (spec, modelcheck))
+    return sorted(path for root in roots for path in root.rglob("*.*") if path.suffix in SOURCE_SUFFIXES)

@@ -1,0 +1,108 @@
+"""A check reuses a result only if the model, the options and the code are unchanged."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.search import checks, reuse
+from tests.support.commands import run_cli
+
+SPEC = """protocol flags
+
+process node:
+    ready: bool = false
+
+action go:
+    ready := true
+
+safety few_are_ready: size({n in node if n.ready}) <= 3
+recovers all_get_ready: forall n in node: n.ready
+
+check quick: 3 nodes
+"""
+
+
+@pytest.fixture
+def searches(monkeypatch, tmp_path):
+    """Enable reuse with an empty store, and return the list of the models that are searched."""
+    searched, explore = [], checks.explore
+
+    def record(model, *arguments):
+        searched.append(model)
+        return explore(model, *arguments)
+
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
+    monkeypatch.setattr(earlier_runs, "cache_directory", lambda: tmp_path)
+    monkeypatch.setattr(reuse, "IMPORT_TIME", math.inf)
+    monkeypatch.setattr(checks, "explore", record)
+    return searched
+
+
+def check(text=SPEC, **options):
+    return api.check(api.parse(text), **options)
+
+
+def test_identical_check_is_reused_and_says_so(searches, tmp_path):
+    (tmp_path / "flags.elect").write_text(SPEC)
+    first, second = (run_cli("check", "flags.elect", "--json", cwd=tmp_path) for _ in range(2))
+    assert (len(searches), second.stdout) == (1, first.stdout)
+    assert reuse.REUSE_REMARK in second.stderr
+    assert reuse.REUSE_REMARK not in first.stderr
+
+
+def test_edited_spec_is_searched_and_its_violation_is_not_stored(searches):
+    answers = [check(text).answer for text in (SPEC, *[SPEC.replace("<= 3", "<= 2")] * 2)]
+    assert (answers, len(searches)) == (["holds within bounds", "violated", "violated"], 3)
+
+
+@pytest.mark.parametrize("options", [{"within": "4 nodes"}, {"faults": "restart"}, {"properties": ["few_are_ready"]}])
+def test_other_options_are_searched(searches, options):
+    check()
+    check(**options)
+    assert len(searches) == 2
+
+
+def test_other_code_does_not_reuse_a_result(searches, monkeypatch):
+    check()
+    monkeypatch.setattr(reuse, "_digest_code", lambda: "another version")
+    check()
+    assert len(searches) == 2
+
+
+def test_code_digest_covers_the_parser_and_the_engines():
+    assert {"grammar.lark", "typecheck.py", "search.c", "model.h", "rounds.py"} <= {
+        path.name for path in reuse._list_sources()
+    }
+
+
+def test_nothing_is_stored_if_the_code_changed_after_its_import(searches, monkeypatch, tmp_path):
+    monkeypatch.setattr(reuse, "IMPORT_TIME", 0.0)
+    check()
+    assert not list(tmp_path.iterdir())
+
+
+def test_reuse_can_be_turned_off(searches, monkeypatch):
+    check()
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
+    check()
+    assert len(searches) == 2
+
+
+def test_damaged_entry_is_ignored(searches, tmp_path):
+    check()
+    (entry,) = tmp_path.glob("*/*")
+    entry.write_bytes(entry.read_bytes().replace(b"few_are_ready", b"few_are_red") + b" ")
+    check()
+    assert len(searches) == 2
+
+
+def test_store_is_bounded(searches, monkeypatch, tmp_path):
+    monkeypatch.setattr(earlier_runs, "MAX_ENTRIES", 2)
+    for key in "abc":
+        earlier_runs.store_entry(key, key)
+    earlier_runs.store_entry("long", "x" * (earlier_runs.MAX_ENTRY_BYTES + 1))
+    assert (len(list(tmp_path.glob("*/*"))), earlier_runs.load_entry("long")) == (2, None)
