@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 
 from oneleader.modelcheck.proof.discharge import Needs, SizeProof, describe_disjoint_quorums, discharge, is_hopeless
 from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT, Claim
@@ -203,8 +204,10 @@ def prove(protocol: Protocol, wanted: ProofOptions, notify: Tell) -> Proof:
     return replace(first, protocol=extended, beside=parts)
 
 
-def prove_from_stored(protocol: Protocol, wanted: ProofOptions, notify: Tell) -> Proof | None:
-    """Return a proof from the invariant of a built-in spec, or None if none is sufficient.
+def prove_from_stored(
+    protocol: Protocol, wanted: ProofOptions, notify: Tell, previous: tuple[ClauseDeclaration, ...] = ()
+) -> Proof | None:
+    """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
 
     Raises MissingSolverError.
     """
@@ -212,9 +215,10 @@ def prove_from_stored(protocol: Protocol, wanted: ProofOptions, notify: Tell) ->
     has_own_invariant = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
     if has_own_invariant or protocol.timed or any(group_by_excluded_faults(protocol, assumptions.faults)):
         return None
-    for name, clauses in list_stored_invariants(protocol):
+    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
+    for origin, clauses in chain([("the previous proof", previous)] if previous else [], built_in):
         extended = append_clauses(protocol, clauses)
-        notify(f"trying the invariant of the built-in spec {name}")
+        notify(f"trying the invariant of {origin}")
         if _is_own_invariant_inductive(extended, wanted, assumptions, ()):
             proof = _prove_with_own_clauses(extended, wanted, assumptions, notify, ())
             if _is_best_possible(proof):

@@ -1,10 +1,11 @@
-"""The invariants that ship beside the built-in specs. They are only guesses, and are proved again on every use."""
+"""The invariants of the built-in specs and of earlier proofs. They are guesses, and are proved again on every use."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
 
+from oneleader.modelcheck.base.earlier_runs import load_entry, store_entry
 from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
@@ -18,15 +19,34 @@ TEMPLATES = ("production", "raft", "prevote")
 
 def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[ClauseDeclaration, ...]]]:
     """Yield each stored invariant that is well-typed for a spec, with the name of its built-in spec."""
-    own_names = {claim.name for claim in protocol.properties}
     for name in sorted(TEMPLATES, key=lambda template: template != protocol.name):
-        text = _locate(name).read_text(encoding="utf-8")
-        try:
-            extended, _ = check(Source(protocol.source.name, f"{protocol.source.text}\n\n{text}"))
-        except SpecError:
-            continue
-        clauses = [claim for claim in extended.properties if claim.name not in own_names]
-        yield name, tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in clauses)
+        if clauses := _parse_clauses(protocol, _locate(name).read_text(encoding="utf-8")):
+            yield name, clauses
+
+
+def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
+    """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
+    text = load_entry(_make_key(protocol))
+    return () if text is None else _parse_clauses(protocol, text)
+
+
+def save_invariant(protocol: Protocol, text: str) -> None:
+    """Save the clauses of a proof for the next version of the spec."""
+    store_entry(_make_key(protocol), text)
+
+
+def _make_key(protocol: Protocol) -> str:
+    return f"invariant of {protocol.name} in {Path(protocol.source.name).absolute()}"
+
+
+def _parse_clauses(protocol: Protocol, text: str) -> tuple[ClauseDeclaration, ...]:
+    try:
+        extended, _ = check(Source(protocol.source.name, f"{protocol.source.text}\n\n{text}"))
+    except SpecError:
+        return ()
+    own_names = {claim.name for claim in protocol.properties}
+    clauses = (claim for claim in extended.properties if claim.name not in own_names)
+    return tuple(ClauseDeclaration(claim.name, claim.description, claim.expression) for claim in clauses)
 
 
 def _locate(name: str) -> Path:

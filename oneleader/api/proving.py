@@ -13,6 +13,8 @@ from typing import Any, Literal
 from oneleader import __version__
 from oneleader.api.errors import InputError, MissingDependencyError, public, require_child_processes, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.checkpoint.result_cache import is_keeping
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
@@ -33,6 +35,7 @@ from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
@@ -142,7 +145,7 @@ def prove(
         sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size.
         clauses: The path of a file with `invariant` declarations to add to the spec.
         search: Whether to search for an invariant. If false, the spec's own clauses must be inductive.
-        use_stored: Whether to try the invariants of the built-in specs before the search.
+        use_stored: Whether to try the invariants of the previous proof and of the built-in specs before the search.
         network: A network to assume instead of the spec's, such as `"loss, reordering"`.
         faults: Faults to assume instead of the spec's, such as `"crash up to 2"`.
         query_seconds: The time limit for each solver query.
@@ -208,13 +211,15 @@ def _prove_or_refute(
             )
         return None
 
+    # A resumed proof must repeat the steps of the interrupted one.
+    reuse = use_stored and is_reuse_enabled() and not is_keeping()
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
         wrong, proof = explore(protocol.checks[:1]), None
         if wrong is None and use_stored:
             require_solvers()
-            stored = prove_from_stored(protocol, wanted, progress)
+            stored = prove_from_stored(protocol, wanted, progress, load_previous_invariant(protocol) if reuse else ())
             proof = None if stored is None else add_recovery(stored, wanted, progress)
         if wrong is None and (proof is None or _needs_more_checks(proof, explored)):
             wrong = explore(protocol.checks[1:])
@@ -237,7 +242,10 @@ def _prove_or_refute(
     require_solvers()
     proof = prove_sizes(protocol, replace(wanted, is_wrong=is_wrong), progress)
     if proof.proved:
-        return add_recovery(proof, wanted, progress), None
+        proof = add_recovery(proof, wanted, progress)
+        if reuse and proof.found:
+            save_invariant(protocol, format_clauses(proof.found))
+        return proof, None
     if found_with_more_nodes:
         return proof, found_with_more_nodes[0]
     wrong = counterexamples.explain_failed_proof(proof, wanted, progress)

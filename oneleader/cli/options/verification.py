@@ -253,7 +253,7 @@ class ProveOptions:
             ("--search/--no-search",),
         ),
     ] = True
-    fresh: Annotated[bool, Option("Do not reuse the invariant of a built-in spec; search from scratch.")] = False
+    fresh: Annotated[bool, Option("Search from scratch instead of reusing a previous or built-in invariant.")] = False
     network: Network = None
     faults: Faults = None
     seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 10.0

@@ -1,0 +1,57 @@
+"""`prove` tries the invariant of the previous version of a spec first, and proves it again."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.proof.stored_invariants import save_invariant
+
+SPEC = """protocol stages
+
+process node:
+    first: bool = false
+    second: bool = false
+    third: bool = false
+
+action one:
+    first := true
+
+action two if first:
+    second := true
+
+action three if second:
+    third := true
+
+safety in_order: third implies first
+
+check quick: 1 node
+"""
+
+
+@pytest.fixture(autouse=True)
+def _enable_reuse(monkeypatch, tmp_path):
+    monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
+    monkeypatch.setattr(earlier_runs, "cache_directory", lambda: tmp_path)
+
+
+def prove(text, **options):
+    """Return the answer, and whether the previous invariant was tried and a search ran."""
+    lines = []
+    answer = api.prove(api.parse(text), sizes=[2], progress=lines.append, **options).answer
+    return answer, any("previous proof" in line for line in lines), any("searching" in line for line in lines)
+
+
+def test_previous_invariant_replaces_the_search_unless_it_is_declined():
+    assert prove(SPEC) == ("proved", False, True)
+    assert prove(SPEC.replace("action one", "action begin")) == ("proved", True, False)
+    assert prove(SPEC, use_stored=False) == ("proved", False, True)
+
+
+@pytest.mark.parametrize("clause", ["second implies first", "false"])
+def test_previous_invariant_does_not_prove_a_broken_spec(clause):
+    # The spec's own check has too few nodes to find the violation.
+    broken = SPEC.replace("third implies first", "size({n in node if n.third}) <= 1")
+    save_invariant(api.parse(broken), f"invariant saved: {clause}\n")
+    assert prove(broken)[:2] == ("violated", True)
