@@ -10,6 +10,7 @@ import gc
 import sys
 import traceback
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from importlib import import_module
 from io import TextIOWrapper
 from typing import Any
@@ -19,6 +20,7 @@ import click
 from oneleader import __version__, format_install_command
 from oneleader.cli.options import fault_injection, fences, nodes, reporting, specs, verification
 from oneleader.cli.options.builder import build_command
+from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
 
 COMMANDS: Mapping[str, type] = {
@@ -57,6 +59,9 @@ COMMANDS: Mapping[str, type] = {
 MODULES = {"try": "try_elector"}
 """The modules of commands whose names are Python keywords."""
 
+INTERACTIVE_COMMANDS = frozenset({"demo", "explore", "fence", "lsp", "run", "try"})
+"""The commands that run until they are stopped or share the terminal with another program, and so show no timer."""
+
 GC_THRESHOLD_OBJECTS = 50_000
 """The allocations between garbage collections. With Python's default, they take an eighth of the time of a proof."""
 
@@ -64,7 +69,17 @@ GC_THRESHOLD_OBJECTS = 50_000
 def _make_runner(name: str) -> Callable[[Any], None]:
     """Return a callback that imports a command's module and calls its `run` function."""
     module = MODULES.get(name, name.replace("-", "_"))
-    return lambda options: import_module(f"oneleader.cli.{module}").run(options)
+
+    def run(options: Any) -> None:
+        is_silent = (
+            name in INTERACTIVE_COMMANDS
+            or getattr(options, "quiet", False)
+            or getattr(options, "progress", None) is False
+        )
+        with nullcontext() if is_silent else show_status_when_slow(f"running {name}"):
+            import_module(f"oneleader.cli.{module}").run(options)
+
+    return run
 
 
 SECTIONS = {

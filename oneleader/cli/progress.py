@@ -8,8 +8,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from oneleader.cli.terminal import unwrap_stream
-from oneleader.spec.control_characters import to_single_line
+from oneleader.cli.status_line import get_status_line
 
 SECONDS = 10.0
 """The minimum interval between similar lines when standard error is not a terminal."""
@@ -24,19 +23,14 @@ def progress_line(wanted: bool | None) -> Iterator[Callable[[str], None]]:
     if not sys.stderr.isatty():
         yield throttle(lambda line: print(line, file=sys.stderr, flush=True)) if wanted else _discard
         return
-    is_shown = False
-
-    def show(line: str) -> None:
-        nonlocal is_shown
-        if wanted is not False:
-            is_shown = True
-            print(f"\r\x1b[K{to_single_line(line)}", end="", file=unwrap_stream(sys.stderr), flush=True)
-
+    if wanted is False:
+        yield _discard
+        return
+    status = get_status_line()
     try:
-        yield show
+        yield status.describe
     finally:
-        if is_shown:
-            show("")
+        status.describe("")
 
 
 def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
