@@ -12,6 +12,7 @@ from typing import Any
 
 from click.exceptions import Exit
 
+from oneleader.api.results import ignore
 from oneleader.cli.console import fail, handle_output_errors, make_remark_printer, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.verification import LeaseOptions
@@ -25,7 +26,7 @@ from oneleader.tools.lease.as_text import format_analysis, format_condition, for
 from oneleader.tools.lease.checks import UndecidedError
 from oneleader.tools.lease.client_go import KUBERNETES, analyze_client_go
 from oneleader.tools.lease.config.programs import find_programs
-from oneleader.tools.lease.electors import ELECTORS
+from oneleader.tools.lease.electors import ELECTORS, Elector
 from oneleader.tools.lease.report import (
     EXIT_UNDECIDED,
     ProgramReport,
@@ -60,15 +61,30 @@ def _analyze_and_print(options: LeaseOptions) -> int:
         with progress_line(options.progress) as on_progress:
             reports = list(_analyze_file(options.file, settings, overrides, on_progress))
         return _print_reports(reports, options.as_json)
+    print_answers = ignore if options.as_json else _make_answer_printer(elector)
     with progress_line(options.progress) as on_progress:
-        analysis = _analyze(options, settings, on_progress)
-    with handle_output_errors():
-        if options.as_json:
+        analysis = _analyze(options, settings, on_progress, print_answers)
+    print_answers(analysis)
+    if options.as_json:
+        with handle_output_errors():
             print(json.dumps(analysis_to_json(elector, analysis, analysis.exit_status), indent=2))
-        else:
-            _print_trace(analysis)
-            print("\n".join(format_analysis(elector, analysis)))
     return analysis.exit_status
+
+
+def _make_answer_printer(elector: Elector) -> Callable[[Analysis], None]:
+    """Return a function that prints the lines of a growing analysis that it has not printed yet."""
+    printed = 0
+
+    def print_answers(analysis: Analysis) -> None:
+        nonlocal printed
+        with handle_output_errors():
+            if not printed:
+                _print_trace(analysis)
+            for line in list(format_analysis(elector, analysis))[printed:]:
+                print(line, flush=True)
+                printed += 1
+
+    return print_answers
 
 
 def _reject_foreign_options(options: LeaseOptions) -> None:
@@ -100,7 +116,9 @@ def _parse_overrides(options: LeaseOptions) -> dict[str, Any]:
     return overrides
 
 
-def _analyze(options: LeaseOptions, settings: Settings, on_progress: Callable[[str], None]) -> Analysis:
+def _analyze(
+    options: LeaseOptions, settings: Settings, on_progress: Callable[[str], None], on_answer: Callable[[Analysis], None]
+) -> Analysis:
     remark = make_remark_printer()
     if options.elector == KUBERNETES.name:
         on_progress("checking for split brain")
@@ -112,7 +130,7 @@ def _analyze(options: LeaseOptions, settings: Settings, on_progress: Callable[[s
             remark(f"{ttl} is outside the server's default limits; pass --exact-ttl if your server grants it")
         else:
             remark(f"{elector.adjustment}; assuming that your server accepts {ttl}")
-    return analyze_ttl(elector, settings, options.exact_ttl, on_progress, remark)
+    return analyze_ttl(elector, settings, options.exact_ttl, on_progress, remark, on_answer)
 
 
 def _analyze_file(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import IntEnum, auto
 
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.tools.lease.settings import Settings
@@ -14,6 +15,17 @@ class TimeBound:
 
     milliseconds: int
     is_partial: bool = False
+
+
+class Question(IntEnum):
+    """The questions of an analysis, from the most important to the least."""
+
+    SPLIT_BRAIN = auto()
+    OVERLAP = auto()
+    MARGIN = auto()
+    """The shortest safe lease if there is split brain, and otherwise the shortest unsafe pause."""
+    FAILOVER = auto()
+    STALL = auto()
 
 
 @dataclass(frozen=True)
@@ -34,6 +46,7 @@ class Analysis:
         split_brain_notes: What causes split brain, or how to prevent it.
         failover_note: Why failover may never finish.
         needs_late_renewal: For client-go, whether split brain takes more than a plain partition.
+        answered: The last question that is answered. The attributes for later ones have no meaning yet.
     """
 
     settings: Settings
@@ -49,6 +62,7 @@ class Analysis:
     split_brain_notes: tuple[str, ...] = ()
     failover_note: str | None = None
     needs_late_renewal: bool | None = None
+    answered: Question = Question.STALL
 
     @property
     def exit_status(self) -> int:

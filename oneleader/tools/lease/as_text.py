@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.tools.lease.analysis import Analysis, TimeBound
-from oneleader.tools.lease.electors import Elector
+from oneleader.tools.lease.analysis import Analysis, Question, TimeBound
+from oneleader.tools.lease.electors import Elector, TtlElector
 from oneleader.tools.lease.report import EXIT_UNDECIDED, ProgramReport
 from oneleader.tools.lease.settings import Settings, format_argument, format_duration
 
@@ -44,7 +44,10 @@ def format_condition(report: ProgramReport) -> Iterator[str]:
 
 
 def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool = False) -> Iterator[str]:
-    """Yield the lines of the report. `is_conditional` means that some sources of settings were not read."""
+    """Yield the lines of the report. `is_conditional` means that some sources of settings were not read.
+
+    The lines of a partial analysis are a prefix of those of the complete one.
+    """
     settings = analysis.settings
     yield f"{elector.name}, with {elector.library} (test other libraries with `oneleader try`)"
     drain, delay = format_duration(settings.drain), format_duration(settings.delay)
@@ -54,12 +57,16 @@ def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool =
     if is_conditional:
         yield "  PROVIDED THAT the sources that were not read leave these settings unchanged:"
     yield from _format_safety(elector, analysis)
+    if analysis.answered < Question.FAILOVER:
+        return
     if analysis.failover is None:
         yield "  FAILOVER MAY NEVER FINISH after the leader crashes"
         if analysis.failover_note is not None:
             yield f"    {analysis.failover_note}"
     else:
         yield f"  after the leader crashes, another is active within {_format_bound(analysis.failover)}"
+    if analysis.answered < Question.STALL:
+        return
     if analysis.tolerated_stall is None:
         yield f"  the leader can lose its lease even if {elector.server_label} never stalls"
     else:
@@ -76,12 +83,15 @@ def _format_safety(elector: Elector, analysis: Analysis) -> Iterator[str]:
         if analysis.unsafe_pause is not None:
             yield f"  a pause of {format_duration(analysis.unsafe_pause)} can cause split brain: fence the writes"
         return
-    if analysis.overlap == TimeBound(0):
+    # The model checker has a counterexample, so its headline need not wait for the overlap to be measured.
+    if analysis.overlap == TimeBound(0) and not isinstance(elector, TtlElector):
         yield f"  SPLIT BRAIN is not ruled out: the lease leaves no margin, even with no process pauses and {clocks}"
         yield "    another leader can start at the very moment when the old one stops"
     else:
         yield f"  SPLIT BRAIN: two leaders can be active at once, even with no process pauses and {clocks}"
-        if analysis.overlap is not None and elector.stops_when_cut_off:
+        if analysis.overlap == TimeBound(0) and elector.stops_when_cut_off:
+            yield "    another leader can start at the very moment when the old one stops"
+        elif analysis.overlap is not None and elector.stops_when_cut_off:
             yield f"    for up to {_format_bound(analysis.overlap)}"
         elif analysis.overlap is not None:
             yield f"    for as long as the old leader is cut off, and up to {_format_bound(analysis.overlap)} more"

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, RemarkCallback
 from oneleader.modelcheck.search.resume import run_resumable_check
@@ -113,6 +115,7 @@ def _make_options(protocol: Protocol, settings: Settings, query: Query) -> Optio
         faults.append("drift")
     timing = parse_timing(", ".join(clauses), protocol, "lease")
     return Options(
+        Limits(threads=os.cpu_count() or 1),
         network=parse_network("reliable", protocol, "lease") if query.is_reliable else None,
         faults=parse_faults(", ".join(faults) or "none", protocol, "lease"),
         only=frozenset({query.property_name}),

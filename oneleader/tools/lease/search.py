@@ -11,7 +11,7 @@ from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.lease.analysis import Analysis, TimeBound
+from oneleader.tools.lease.analysis import Analysis, Question, TimeBound
 from oneleader.tools.lease.checks import CheckResult, Query, load_spec, run_query
 from oneleader.tools.lease.electors import TtlElector
 from oneleader.tools.lease.settings import Settings, format_argument
@@ -71,8 +71,11 @@ def analyze_ttl(
     exact_ttl: bool = False,
     on_progress: Callable[[str], None] = lambda _: None,
     on_remark: RemarkCallback | None = None,
+    on_answer: Callable[[Analysis], None] = lambda _: None,
 ) -> Analysis:
     """Analyze the TTL that a server with default limits grants, or the configured one if `exact_ttl` is true.
+
+    `on_answer` receives the partial analysis after each question except the last.
 
     Raises:
         SettingsError: The library would reject the settings.
@@ -83,31 +86,39 @@ def analyze_ttl(
     case = Case(elector, replace(settings, duration=ttl), load_protocol(elector), on_remark)
     on_progress("checking for split brain")
     safety = check_property(case, NO_SPLIT_BRAIN)
-    overlap = safe_ttl = pause = None
-    if safety.holds:
-        on_progress("finding the shortest unsafe pause")
-        pause = _find_shortest_pause(case, NO_SPLIT_BRAIN, CLIENT)
-    else:
-        on_progress("measuring the overlap")
-        overlap = _to_bound(check_property(case, OVERLAP_ENDS))
-        on_progress("finding a safe TTL")
-        safe_ttl = _find_safe_ttl(case)
-    on_progress("measuring the failover time")
-    failover = _to_bound(check_property(case, FAILS_OVER))
-    on_progress("finding the longest tolerated server stall")
-    return Analysis(
+    analysis = Analysis(
         settings=settings,
         effective_duration=ttl,
         split_brain=not safety.holds,
         trace=safety.trace,
-        overlap=overlap,
-        safe_duration=safe_ttl,
-        unsafe_pause=None if pause is None else pause * case.tick,
-        failover=failover,
-        tolerated_stall=_find_tolerated_stall(case),
+        overlap=None,
+        safe_duration=None,
+        unsafe_pause=None,
+        failover=None,
+        tolerated_stall=None,
         method=f"model-checked within {elector.bounds}",
-        split_brain_notes=() if safety.holds else tuple(_advise(elector, ttl, safe_ttl)),
+        answered=Question.SPLIT_BRAIN,
     )
+    on_answer(analysis)
+    if safety.holds:
+        on_progress("finding the shortest unsafe pause")
+        pause = _find_shortest_pause(case, NO_SPLIT_BRAIN, CLIENT)
+        unsafe_pause = None if pause is None else pause * case.tick
+        analysis = replace(analysis, unsafe_pause=unsafe_pause, answered=Question.MARGIN)
+    else:
+        on_progress("measuring how long the split brain lasts")
+        analysis = replace(analysis, overlap=_to_bound(check_property(case, OVERLAP_ENDS)), answered=Question.OVERLAP)
+        on_answer(analysis)
+        on_progress("finding a safe TTL")
+        safe_ttl = _find_safe_ttl(case)
+        notes = tuple(_advise(elector, ttl, safe_ttl))
+        analysis = replace(analysis, safe_duration=safe_ttl, split_brain_notes=notes, answered=Question.MARGIN)
+    on_answer(analysis)
+    on_progress("measuring the failover time")
+    analysis = replace(analysis, failover=_to_bound(check_property(case, FAILS_OVER)), answered=Question.FAILOVER)
+    on_answer(analysis)
+    on_progress("finding the longest tolerated server stall")
+    return replace(analysis, tolerated_stall=_find_tolerated_stall(case), answered=Question.STALL)
 
 
 def _advise(elector: TtlElector, ttl: int, safe_ttl: int | None) -> Iterator[str]:

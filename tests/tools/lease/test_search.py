@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from itertools import pairwise
 
 import pytest
 
+from oneleader.cli import lease
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.search.verdict import Answer, Verdict
@@ -29,6 +31,7 @@ from oneleader.tools.lease.search import (
 )
 from oneleader.tools.lease.settings import Settings
 from tests.compiler import needs_compiler
+from tests.support.commands import run_cli
 
 
 def make_case(elector: TtlElector, settings: Settings) -> Case:
@@ -200,3 +203,31 @@ def test_incomplete_search_gives_no_result(
     monkeypatch.setattr(checks, "run_resumable_check", stop_early)
     with pytest.raises(raised):
         check_property(make_case(ZOOKEEPER, Settings(9_000, 0, 0, 1_000, 1_000)), NO_SPLIT_BRAIN)
+
+
+@pytest.mark.parametrize("is_safe", [True, False])
+def test_each_answer_is_printed_before_the_next_question_is_asked(monkeypatch, is_safe):
+    printed = {}
+
+    def stub(question, answer):
+        def ask(*_):
+            printed[question] = "".join(output)
+            return answer
+
+        return ask
+
+    def check_property(_, name):
+        return stub(name, CheckResult(is_safe, None, 3000))()
+
+    output = []
+    monkeypatch.setattr(lease, "print", lambda line, **_: output.append(f"{line}\n"), raising=False)
+    monkeypatch.setattr(search, "check_property", check_property)
+    monkeypatch.setattr(search, "_find_shortest_pause", stub("margin", 4))
+    monkeypatch.setattr(search, "_find_safe_ttl", stub("margin", 90_000))
+    monkeypatch.setattr(search, "_find_tolerated_stall", stub("stall", 5000))
+    assert run_cli("lease", "etcd").returncode == (0 if is_safe else 1)
+    texts = [*printed.values(), "".join(output)]
+    assert next(iter(printed)) == search.NO_SPLIT_BRAIN
+    assert "split brain" in texts[1].lower()
+    assert all(later.startswith(earlier) and later != earlier for earlier, later in pairwise(texts))
+    assert len(set(output)) == len(output)
