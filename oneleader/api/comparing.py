@@ -23,6 +23,7 @@ from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.as_json import comparison_to_json
 from oneleader.tools.compare.as_table import render_table
+from oneleader.tools.compare.requirements import find_objection
 from oneleader.tools.compare.result import PROVED, Assumptions, Comparison
 from oneleader.tools.compare.run import Request, run_comparison
 from oneleader.tools.compare.sizes import sizes_of
@@ -197,13 +198,6 @@ def _parse_layout(protocol: Protocol, counts: Sequence[int], uptime: float, roun
 
 def _join_lines(lines: Iterable[str]) -> str:
     return "".join(f"{line.rstrip()}\n" for line in lines)
-
-
-def find_objection(protocol: Protocol) -> str:
-    """Return the reason why the spec's cluster sizes cannot be compared, if there is one."""
-    if protocol.timed:
-        return "is timed, which `compare` does not support"
-    return "" if protocol.leader is not None else "has no `leader` declaration, so there is no election to compare"
 
 
 def parse_timers(protocol: Protocol, timers: Mapping[str, str]) -> dict[str, tuple[float, float]]:

@@ -5,18 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from pathlib import Path
 
-from oneleader.api.comparing import compare, find_objection
 from oneleader.api.errors import CodeValidationError
 from oneleader.api.generating import GeneratedPackage, generate_and_validate
-from oneleader.cli import simulate
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec.protocol import Protocol
+from oneleader.tools.compare.requirements import find_objection
 from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
 from oneleader.tools.report.mutations import run_mutation_testing
 from oneleader.tools.report.optional_sections import Extras, Node
-from oneleader.tools.simulate.campaign import run_campaign
 
 ProgressCallback = Callable[[str], None]
 
@@ -55,7 +53,11 @@ def compute_optional_sections(
         return Extras(mistakes=run_mutation_testing(protocol, jobs, notify) if MISTAKES in parts else None)
     spec = Path(protocol.source.name)
     simulation = comparison = None
+    # The simulator and the comparison are slow to import, and most reports have neither.
     if SIMULATION in parts:
+        from oneleader.cli import simulate
+        from oneleader.tools.simulate.campaign import run_campaign
+
         options = SimulateOptions(spec=spec)
         seeds = range(options.seed, options.seed + options.runs)
         world = simulate.build_world(protocol, options)
@@ -63,6 +65,8 @@ def compute_optional_sections(
             protocol, emitted.files, world, seeds, jobs, lambda line: notify(f"simulation: {line}")
         )
     if COMPARISON in parts:
+        from oneleader.api.comparing import compare
+
         comparison = compare(protocol, jobs=jobs, progress=lambda line: notify(f"comparison: {line}")).comparison
     mutants = run_mutation_testing(protocol, jobs, notify) if MISTAKES in parts else None
     return Extras(Node(emitted.sizes, emitted.solver, emitted.seconds), comparison, simulation, mutants)

@@ -5,22 +5,21 @@ from __future__ import annotations
 import importlib.util
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
 from oneleader.spec.protocol import Protocol
-from oneleader.tools.compare.as_table import PARTITIONS, describe_partitions, list_rows
-from oneleader.tools.compare.as_table import list_footnotes as notes_of_comparison
-from oneleader.tools.compare.commentary import build_commentary
-from oneleader.tools.compare.number_format import format_size
-from oneleader.tools.compare.result import Comparison
 from oneleader.tools.report.evidence import RefutedProperty
 from oneleader.tools.report.model import ComparisonSection, Row, StepDuration
 from oneleader.tools.report.model import SimulationSection as SimulatedPart
 from oneleader.tools.report.mutations import MutationResults
 from oneleader.tools.report.phrases import describe_sizes, join_words
-from oneleader.tools.simulate.as_json import sum_statistics
-from oneleader.tools.simulate.campaign import CampaignResult
+
+# The comparison and the simulator are slow to import, and most reports have neither.
+if TYPE_CHECKING:
+    from oneleader.tools.compare.result import Comparison
+    from oneleader.tools.simulate.campaign import CampaignResult
 
 ProgressCallback = Callable[[str], None]
 
@@ -75,6 +74,10 @@ def list_durations(extras: Extras) -> Iterator[StepDuration]:
 
 
 def build_comparison_section(comparison: Comparison) -> ComparisonSection:
+    from oneleader.tools.compare.as_table import PARTITIONS, describe_partitions, list_footnotes, list_rows
+    from oneleader.tools.compare.commentary import build_commentary
+    from oneleader.tools.compare.number_format import format_size
+
     svg = ""
     if importlib.util.find_spec("matplotlib") is not None:
         from oneleader.tools.compare.plot import render_figure
@@ -94,7 +97,7 @@ def build_comparison_section(comparison: Comparison) -> ComparisonSection:
         notes=(
             f"{PARTITIONS[:1].upper()}{PARTITIONS[1:]}:",
             *describe_partitions(comparison),
-            *notes_of_comparison(comparison),
+            *list_footnotes(comparison),
         ),
         figure=svg,
     )
@@ -109,6 +112,8 @@ def build_simulation_section(protocol: Protocol, result: CampaignResult) -> Simu
 
 
 def _summarize_simulation(protocol: Protocol, simulation: CampaignResult) -> Iterator[str]:
+    from oneleader.tools.simulate.as_json import sum_statistics
+
     total, world = sum_statistics(simulation.counted), simulation.world
     runs = f"{len(simulation.counted):,} runs of {describe_sizes(protocol, [world.sizes])}"
     yield f"{runs}, {total.seconds:,.0f} simulated seconds in total, starting at seed {total.seed}."

@@ -1,0 +1,12 @@
+"""Decide whether a spec can be compared, without importing the comparison itself."""
+
+from __future__ import annotations
+
+from oneleader.spec.protocol import Protocol
+
+
+def find_objection(protocol: Protocol) -> str:
+    """Return the reason why the spec's cluster sizes cannot be compared, if there is one."""
+    if protocol.timed:
+        return "is timed, which `compare` does not support"
+    return "" if protocol.leader is not None else "has no `leader` declaration, so there is no election to compare"
