@@ -7,7 +7,7 @@ error and completed by feeding placeholder tokens to the parser.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from lark import Token, UnexpectedInput, UnexpectedToken
 from lark.exceptions import VisitError
@@ -75,7 +75,15 @@ def recover_draft(source: Source, parsed: ParseResult) -> Draft:
     return Draft(File(source, tuple(items), parsed.comments), frozenset(lost), frozenset(lost_items), tuple(cuts))
 
 
-def _recover_item(item: ItemText) -> tuple[Item | None, str, tuple[int, int] | None]:
+class _RecoveredItem(NamedTuple):
+    """What remains of a declaration with syntax errors."""
+
+    item: Item | None
+    dropped_text: str
+    truncated_at: tuple[int, int] | None
+
+
+def _recover_item(item: ItemText) -> _RecoveredItem:
     """Parse a declaration without its offending lines, truncating it at the first line that cannot be dropped.
 
     Returns:
@@ -85,7 +93,7 @@ def _recover_item(item: ItemText) -> tuple[Item | None, str, tuple[int, int] | N
     dropped: list[str] = []
     while True:
         try:
-            return _build_item(build_parser().parse(text), item.first_line), "\n".join(dropped), None
+            return _RecoveredItem(_build_item(build_parser().parse(text), item.first_line), "\n".join(dropped), None)
         except (UnexpectedInput, LayoutError) as error:
             offset, line = _locate_error(error, text)
         shorter = without_line(text, line) if len(dropped) < MAX_DROPPED_LINES else None
@@ -95,9 +103,11 @@ def _recover_item(item: ItemText) -> tuple[Item | None, str, tuple[int, int] | N
         dropped.append(lines[line - 1])
     beginning = text[: _find_cut_offset(text, offset)]
     if not list_code_tokens(beginning):
-        return None, text, None
+        return _RecoveredItem(None, text, None)
     cut = (item.first_line + beginning.count("\n"), len(beginning.rpartition("\n")[2]) + 1)
-    return complete_declaration(ItemText(item.first_line, beginning)), "\n".join((*dropped, text[offset:])), cut
+    return _RecoveredItem(
+        complete_declaration(ItemText(item.first_line, beginning)), "\n".join((*dropped, text[offset:])), cut
+    )
 
 
 def _is_in_body(item: ItemText, cut: tuple[int, int]) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 from oneleader.spec import syntax
 from oneleader.spec.compound import CompoundType, flatten_parameters
@@ -103,12 +103,20 @@ def _reject_wait(body: tuple[Statement, ...], names: Names) -> None:
             )
 
 
-def _check_event(item: syntax.HandlerItem, names: Names) -> tuple[str, Event, Context]:
+class _CheckedEvent(NamedTuple):
+    """The event of a handler, with its process type and initial scope."""
+
+    kind: str
+    event: Event
+    context: Context
+
+
+def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
     """Return the process type, the event and the initial scope of a handler."""
     match item.event:
         case "start":
             kind = names.resolve_optional_kind(item.kind, item.head, "handler")
-            return kind, OnStart(), Context(kind, {})
+            return _CheckedEvent(kind, OnStart(), Context(kind, {}))
         case "timeout":
             assert item.name is not None
             owners = [k.name for k in names.kinds.values() if any(t.name == item.name.text for t in k.timers)]
@@ -126,7 +134,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> tuple[str, Event, Co
                     "",
                     f"add `at {owners[0]}`",
                 )
-            return owners[0], OnTimeout(item.name.text), Context(owners[0], {})
+            return _CheckedEvent(owners[0], OnTimeout(item.name.text), Context(owners[0], {}))
         case "message":
             assert item.name is not None and item.sender is not None
             if item.name.text in names.broken:
@@ -137,7 +145,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> tuple[str, Event, Co
         case "action":
             assert item.name is not None
             kind = names.resolve_optional_kind(item.kind, item.name.span, "action")
-            return kind, OnAction(item.name.text), Context(kind, {})
+            return _CheckedEvent(kind, OnAction(item.name.text), Context(kind, {}))
         case _:
             assert item.name is not None
             return _check_input_event(item, item.name, names)
@@ -145,15 +153,15 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> tuple[str, Event, Co
 
 def _check_message_event(
     item: syntax.HandlerItem, name: syntax.Word, sender: syntax.Word, names: Names
-) -> tuple[str, Event, Context]:
+) -> _CheckedEvent:
     message = names.messages[name.text]
     words = tuple(word for word in item.parameters if isinstance(word, syntax.Word))
     locals, place = bind_message_parameters(message, name, words, item.head, Context(message.receiver, {}), names)
     origin = bind(sender, ProcessType(message.sender), place, names)
-    return message.receiver, OnMessage(name.text, locals, origin), place.with_local(origin)
+    return _CheckedEvent(message.receiver, OnMessage(name.text, locals, origin), place.with_local(origin))
 
 
-def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names) -> tuple[str, Event, Context]:
+def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names) -> _CheckedEvent:
     kind = names.resolve_optional_kind(item.kind, name.span, "input")
     place = Context(kind, {})
     parameters: list[Local] = []
@@ -171,4 +179,4 @@ def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names
                 )
         locals, place = bind_all(parameter.name, shape, place, names)
         parameters += locals
-    return kind, OnInput(name.text, tuple(parameters)), place
+    return _CheckedEvent(kind, OnInput(name.text, tuple(parameters)), place)

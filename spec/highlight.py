@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
+from typing import NamedTuple
 
 from rich.text import Text
 
@@ -125,7 +126,15 @@ def highlight(text: str) -> Text:
     return highlighted
 
 
-def spans(line: str) -> Iterator[tuple[int, int, str]]:
+class ScopedSpan(NamedTuple):
+    """A range of a line, and its highlighting scope."""
+
+    start: int
+    end: int
+    scope: str
+
+
+def spans(line: str) -> Iterator[ScopedSpan]:
     """Yield the scoped ranges of a line as (start, end, scope), in order and without overlap."""
     offset = 0
     while offset < len(line):
@@ -135,7 +144,7 @@ def spans(line: str) -> Iterator[tuple[int, int, str]]:
         hit, rule = min(matches, key=lambda match: match[0].start())
         for group, scope in enumerate(rule.scopes, start=1 if hit.re.groups else 0):
             if scope:
-                yield (*hit.span(group), scope)
+                yield ScopedSpan(*hit.span(group), scope)
         offset = max(hit.end(), offset + 1)
 
 

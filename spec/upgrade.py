@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -166,7 +167,15 @@ def find_missing_confirmation(going: SpecChange, leading: Protocol) -> str | Non
     return None if confirmation is None or confirmation.message in sent else confirmation.message
 
 
-def find_confirmation_change(going: SpecChange) -> tuple[str, str, str] | None:
+class ConfirmationChange(NamedTuple):
+    """A change in the duration of the leader's confirmation timer."""
+
+    timer: str
+    old_duration: str
+    new_duration: str
+
+
+def find_confirmation_change(going: SpecChange) -> ConfirmationChange | None:
     """Return the name of the leader's confirmation timer and its old and new durations, if they differ.
 
     The timer bounds how long a leader considers itself leader. No other node may be elected before it expires, so all
@@ -182,7 +191,7 @@ def find_confirmation_change(going: SpecChange) -> tuple[str, str, str] | None:
         for timer in spec.kind(leader.kind).timers
         if timer.name == name
     ]
-    return (name, durations[0], durations[1]) if len(set(durations)) == 2 else None
+    return ConfirmationChange(name, durations[0], durations[1]) if len(set(durations)) == 2 else None
 
 
 def _restrict_to_kind(protocol: Protocol, kind: str) -> Protocol:

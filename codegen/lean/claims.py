@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from oneleader.codegen.instance import select_properties
 from oneleader.codegen.lean.expressions import Context, is_up, translate_expression, translate_membership
@@ -161,12 +162,20 @@ def _build_standard_claims(lean_names: LeanNames, leader: Leader) -> Iterator[Cl
     )
 
 
-def iter_leader_definitions(lean_names: LeanNames, leader: Leader) -> Iterator[tuple[str, str, Text]]:
+class Definition(NamedTuple):
+    """A Lean definition."""
+
+    name: str
+    type: str
+    body: Text
+
+
+def iter_leader_definitions(lean_names: LeanNames, leader: Leader) -> Iterator[Definition]:
     """Yield the name, type and body of the definitions `leads` and `token`."""
     place = Context(lean_names, lean_names.names.open_scope())
     up = is_up(leader.kind, Text("self"), place)
-    yield "leads", "Prop", conjunction(up, translate_expression(leader.condition, place))
-    yield "token", "Nat", translate_expression(leader.token, place)
+    yield Definition("leads", "Prop", conjunction(up, translate_expression(leader.condition, place)))
+    yield Definition("token", "Nat", translate_expression(leader.token, place))
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------

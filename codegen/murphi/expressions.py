@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.codegen.inline import free_locals, inline_definitions, is_scalar, kind_of, walk
 from oneleader.codegen.instance import Names
@@ -389,7 +389,15 @@ end;
 """
 
 
-def extract_parameters(tree: Expression, scope: Scope) -> tuple[list[str], list[str], Scope]:
+class FunctionSignature(NamedTuple):
+    """The interface of a Murphi function that computes an expression."""
+
+    parameters: list[str]
+    arguments: list[str]
+    scope: Scope
+
+
+def extract_parameters(tree: Expression, scope: Scope) -> FunctionSignature:
     """Return the parameters, the call arguments and the inner scope of a function that computes `tree`.
 
     The function reads the current state directly. Copies of the previous state are passed as parameters.
@@ -443,7 +451,7 @@ def extract_parameters(tree: Expression, scope: Scope) -> tuple[list[str], list[
         for kind in {kind_of(p.process.type) for p in walk(tree) if isinstance(p, Read | IsArmed | IsUp)}:
             kind_names = tables.kinds[kind]
             before[kind] = parameter(scope.before[kind], kind_names.states_type, scope.before[kind])
-    return parameters, arguments, Scope(tables, me, inner, names, before)
+    return FunctionSignature(parameters, arguments, Scope(tables, me, inner, names, before))
 
 
 def as_function(definition: Definition) -> bool:

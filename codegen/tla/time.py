@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from oneleader.codegen.tla.actions import Action, TlaModule, create_effects, define_action, emit_can_step
 from oneleader.codegen.tla.expressions import COMPARISON, OTHER, Text, all_of, implies
@@ -112,7 +113,15 @@ def _age_messages(module: TlaModule, delay: int) -> dict[str, str]:
 # Clock invariants ----------------------------------------------------------------------------------------------------
 
 
-def iter_clock_invariants(module: TlaModule) -> Iterator[tuple[str, str, frozenset[str]]]:
+class ClockInvariant(NamedTuple):
+    """A TLA+ invariant about clocks, with the variables that it reads."""
+
+    name: str
+    formula: str
+    variables: frozenset[str]
+
+
+def iter_clock_invariants(module: TlaModule) -> Iterator[ClockInvariant]:
     """Yield the clock invariants that hold for any protocol, each as its name, its formula and the variables it reads.
 
     A timer counts exactly while it is armed, a paused process is up, and a running process has a pause duration of 0.
@@ -123,7 +132,7 @@ def iter_clock_invariants(module: TlaModule) -> Iterator[tuple[str, str, frozens
     for timer in clocks.timers:
         armed, count = known.armed[timer.kind, timer.timer], known.variables[timer.kind, timer.variable]
         text = f"\\A self \\in {known.kinds[timer.kind]} : {armed}[self] <=> {count}[self] >= 0"
-        yield f"{timer.timer}_is_counted", text, frozenset({armed, count})
+        yield ClockInvariant(f"{timer.timer}_is_counted", text, frozenset({armed, count}))
     for pause in clocks.pauses:
         paused, up = known.variables[pause.kind, pause.variable], known.up.get(pause.kind)
         lasted = None if pause.lasted is None else known.variables[pause.kind, pause.lasted]
@@ -132,4 +141,6 @@ def iter_clock_invariants(module: TlaModule) -> Iterator[tuple[str, str, frozens
         if parts:
             both = " /\\ ".join(parts)
             text = f"\\A self \\in {known.kinds[pause.kind]} : {both}"
-            yield f"pauses_of_{pause.kind}", text, frozenset(name for name in (paused, up, lasted) if name)
+            yield ClockInvariant(
+                f"pauses_of_{pause.kind}", text, frozenset(name for name in (paused, up, lasted) if name)
+            )

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from itertools import combinations, product
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -35,6 +36,14 @@ NATIVE_SPEEDUP = 10
 
 class StateLimitError(Exception):
     """The limit on explored states was reached."""
+
+
+class _ScenarioResult(NamedTuple):
+    """Whether a leader can be elected in a failure scenario, and on which sides."""
+
+    answer: Answer
+    winning_sides: tuple[int, ...]
+    reason: str
 
 
 @dataclass
@@ -80,7 +89,7 @@ class NativeEngine:
             return self.plain(protocol, sizes, scenario)
         if self.plain.never_elects(sizes, scenario):
             return self.plain(protocol, sizes, scenario)
-        result: tuple[Answer, tuple[int, ...], str] | None = None
+        result: _ScenarioResult | None = None
         states = 0
         if sizes not in self._stopped:
             try:
@@ -142,9 +151,7 @@ class NativeEngine:
                 raise SearchStoppedError(Status.MEMORY) from None
         return self._sides[key]
 
-    def _check_scenario(
-        self, space: Elections, sizes: tuple[int, ...], scenario: Scenario
-    ) -> tuple[Answer, tuple[int, ...], str]:
+    def _check_scenario(self, space: Elections, sizes: tuple[int, ...], scenario: Scenario) -> _ScenarioResult:
         """Return the answer, the winning sides and the reason. Raises SearchStoppedError or StateLimitError."""
         winning = set(range(len(scenario.sides)))
         states = space.states
@@ -161,17 +168,19 @@ class NativeEngine:
             kept_at |= in_office
             stuck_at |= cut
             if not bool((can_elect | in_office | cut).all()):
-                return Answer.DOES_NOT, (), "there is a reachable state from which no leader can be elected"
+                return _ScenarioResult(
+                    Answer.DOES_NOT, (), "there is a reachable state from which no leader can be elected"
+                )
         kept, stuck = int(kept_at.sum()), int(stuck_at.sum())
         of_all = f"of {states:,} reachable states"
         winners = tuple(sorted(winning))
         if stuck:
             reason = f"from {stuck:,} {of_all} no election was found within {self.plain.describe_bounds(sizes)}"
-            return Answer.UNKNOWN, (), reason
+            return _ScenarioResult(Answer.UNKNOWN, (), reason)
         if kept:
             reason = f"from {kept:,} {of_all} no new election was found, but those states already have a leader"
-            return Answer.KEEPS, winners, reason
-        return Answer.SURVIVES, winners, f"a leader can be elected from each {of_all}"
+            return _ScenarioResult(Answer.KEEPS, winners, reason)
+        return _ScenarioResult(Answer.SURVIVES, winners, f"a leader can be elected from each {of_all}")
 
 
 def permute_sides(

@@ -53,6 +53,15 @@ class ElectionOutcome(Enum):
     BOUND = "nobody does, as far as the bounds reach"
 
 
+class _ScenarioResult(NamedTuple):
+    """Whether a leader can be elected in a failure scenario, and on which sides."""
+
+    answer: Answer
+    winning_sides: tuple[int, ...]
+    state_count: int
+    reason: str
+
+
 @dataclass
 class ReferenceEngine:
     """The reference fault tolerance engine for one protocol and the bounds of one row.
@@ -86,7 +95,7 @@ class ReferenceEngine:
             result = self._check_scenario(sizes, scenario, expired)
         except BudgetExceededError:
             step_limit_reason = f"the limit of {self.most:,} steps was reached"
-            result = (
+            result = _ScenarioResult(
                 Answer.UNKNOWN,
                 (),
                 0,
@@ -101,7 +110,7 @@ class ReferenceEngine:
 
     def _check_scenario(
         self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool]
-    ) -> tuple[Answer, tuple[int, ...], int, str]:
+    ) -> _ScenarioResult:
         """Return the answer, the winning sides, the number of states examined and the reason.
 
         Raises BudgetExceededError.
@@ -109,13 +118,15 @@ class ReferenceEngine:
         model = build_model(self.protocol, self.row, sizes, Options())
         start = take_initial_step(model).state
         if self.protocol.leader is None:
-            return Answer.DOES_NOT, (), 0, "the spec has no `leader` declaration"
+            return _ScenarioResult(Answer.DOES_NOT, (), 0, "the spec has no `leader` declaration")
         if start is None:
-            return Answer.UNKNOWN, (), 0, "initialization fails"
+            return _ScenarioResult(Answer.UNKNOWN, (), 0, "initialization fails")
         searches = [ElectionSearch(self._further(sizes), side, expired) for side in scenario.sides]
         initial_views = [impose_scenario(model, start, search.side) for search in searches]
         if self.never_elects(sizes, scenario):
-            return Answer.DOES_NOT, (), 0, "no leader can be elected from the initial state, regardless of the bounds"
+            return _ScenarioResult(
+                Answer.DOES_NOT, (), 0, "no leader can be elected from the initial state, regardless of the bounds"
+            )
         can_elect_initially = [
             search.find_election(view) is ElectionOutcome.YES
             for search, view in zip(searches, initial_views, strict=True)
@@ -138,16 +149,18 @@ class ReferenceEngine:
             elif ElectionOutcome.BOUND in outcomes:
                 stuck += 1
             else:
-                return Answer.DOES_NOT, (), number, "there is a reachable state from which no leader can be elected"
+                return _ScenarioResult(
+                    Answer.DOES_NOT, (), number, "there is a reachable state from which no leader can be elected"
+                )
         winners = tuple(sorted(winning))
         of_all = f"of {len(states)} reachable states"
         if stuck:
             reason = f"from {stuck} {of_all} no election was found within {self.describe_bounds(sizes)}"
-            return Answer.UNKNOWN, (), len(states), reason
+            return _ScenarioResult(Answer.UNKNOWN, (), len(states), reason)
         if kept:
             reason = f"from {kept} {of_all} no new election was found, but those states already have a leader"
-            return Answer.KEEPS, winners, len(states), reason
-        return Answer.SURVIVES, winners, len(states), f"a leader can be elected from each {of_all}"
+            return _ScenarioResult(Answer.KEEPS, winners, len(states), reason)
+        return _ScenarioResult(Answer.SURVIVES, winners, len(states), f"a leader can be elected from each {of_all}")
 
     def _is_over_step_limit(self, sizes: tuple[int, ...]) -> bool:
         return 0 < self.most < self._looked_at[sizes]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from oneleader.modelcheck.liveness.phases import WRONG, Phase
 from oneleader.modelcheck.liveness.survivors import is_least_quorum
@@ -157,13 +158,21 @@ def find_ancestors(successors: dict[State, list[State]], targets: set[State]) ->
     return reaching
 
 
+class RecoveryClasses(NamedTuple):
+    """The reachable states, classified by whether the goal is reachable from them."""
+
+    recoverable: set[State]
+    dead_ends: set[State]
+    undecided: set[State]
+
+
 def classify_recovery(
     model: Model,
     claim: Property,
     phase: Phase = Phase.CALM,
     gone: Sequence[Sequence[Name]] = ((),),
     watched: VisitCallback = ignore_progress,
-) -> tuple[set[State], set[State], set[State]]:
+) -> RecoveryClasses:
     """Classify the reachable states of a prepared model by whether the goal is reachable from them.
 
     Each group in `gone` is permanently down in turn, with all other processes up.
@@ -183,4 +192,4 @@ def classify_recovery(
     good = find_ancestors(successors, goals)
     lost = find_ancestors(successors, cut)
     asked = set(seeds)
-    return asked & good, asked - good - lost, (asked & lost) - good
+    return RecoveryClasses(asked & good, asked - good - lost, (asked & lost) - good)

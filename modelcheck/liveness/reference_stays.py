@@ -10,6 +10,7 @@ Without a quorum, it is checked in all steady states that any run can reach afte
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from typing import NamedTuple
 
 from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
 from oneleader.modelcheck.liveness.phases import Phase
@@ -90,9 +91,15 @@ def find_steady_states(
     return steady, bounds
 
 
-def check_stays_with_quorum(
-    model: Model, claim: Property, watched: VisitCallback = ignore_progress
-) -> tuple[bool, bool, set[str]]:
+class StaysOutcome(NamedTuple):
+    """The outcome of checking a `stays` property with a quorum."""
+
+    is_established: bool
+    can_end: bool
+    blocking_bounds: set[str]
+
+
+def check_stays_with_quorum(model: Model, claim: Property, watched: VisitCallback = ignore_progress) -> StaysOutcome:
     """Check a `stays` with a quorum for the first spared process.
 
     Returns:
@@ -107,7 +114,7 @@ def check_stays_with_quorum(
 
     ahead, cut = explore_from(list(seeds), onwards, watched)
     bounds |= {item.beyond for state in cut for item in onwards(state) if item.beyond is not None}
-    return bool(seeds), any(not is_true(model, claim, subject, item) for item in ahead), bounds
+    return StaysOutcome(bool(seeds), any(not is_true(model, claim, subject, item) for item in ahead), bounds)
 
 
 # Without a quorum ----------------------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
 from oneleader.modelcheck.liveness import leads_to_outcome
@@ -123,9 +123,15 @@ def _replay_recovers(trace: Trace, claim: Property) -> Violation:
     )
 
 
-def _explore_suffix(
-    whole: Model, claim: Property, seed: State, gone: Sequence[Name], phase: Phase
-) -> tuple[str, int, tuple[str, ...]]:
+class _SuffixResult(NamedTuple):
+    """The outcome of exploring the fault-free states after a trace."""
+
+    reason: str
+    state_count: int
+    blocking_bounds: tuple[str, ...]
+
+
+def _explore_suffix(whole: Model, claim: Property, seed: State, gone: Sequence[Name], phase: Phase) -> _SuffixResult:
     """Explore the fault-free states after `seed`.
 
     Returns:
@@ -148,19 +154,21 @@ def _explore_suffix(
         )
     except InvalidCounterexampleError:
         if UnreachabilityAnalysis(whole, claim).is_shown(seed, gone):
-            return "", 0, ()
+            return _SuffixResult("", 0, ())
         raise
     without = f" with {' and '.join(map(str, gone))} down" if gone else ""
     if any(reference.holds(whole, claim, claim.expression, state) for state in ahead):
-        return f"`{show(claim.expression)}` can still be reached from here{without}", len(ahead), ()
+        return _SuffixResult(f"`{show(claim.expression)}` can still be reached from here{without}", len(ahead), ())
     if cut:
         bounds = tuple(
             sorted({s.beyond for at in cut for s in reference.iter_stable_steps(whole, at, phase) if s.beyond})
         )
         if UnreachabilityAnalysis(whole, claim).is_shown(seed, gone):
-            return "", len(ahead), bounds
-        return f"`{show(claim.expression)}` may be reachable beyond the bound {bounds[0]}{without}", len(ahead), bounds
-    return "", len(ahead), ()
+            return _SuffixResult("", len(ahead), bounds)
+        return _SuffixResult(
+            f"`{show(claim.expression)}` may be reachable beyond the bound {bounds[0]}{without}", len(ahead), bounds
+        )
+    return _SuffixResult("", len(ahead), ())
 
 
 # stays ---------------------------------------------------------------------------------------------------------------

@@ -17,6 +17,7 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 from itertools import pairwise
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -150,7 +151,16 @@ def _remove_inputs(of: CompiledModel, edges: Edges, bounds: frozenset[str]) -> E
     return Edges(edges.count, edges.origin[keep], edges.target[keep], edges.action[keep], edges.shifts[keep])
 
 
-def _classify_components(of: CompiledModel, edges: Edges) -> tuple[NDArray[np.int32], Flags, Flags, Flags]:
+class _ComponentClasses(NamedTuple):
+    """The SCC of each state, and the properties of that SCC."""
+
+    component: NDArray[np.int32]
+    is_terminal: Flags
+    is_left_only_by_bound: Flags
+    time_passes: Flags
+
+
+def _classify_components(of: CompiledModel, edges: Edges) -> _ComponentClasses:
     """Classify the states by their SCC.
 
     Returns:
@@ -165,7 +175,7 @@ def _classify_components(of: CompiledModel, edges: Edges) -> tuple[NDArray[np.in
         tick = list_actions(of.explorer.emitted.layout).index(Action(ActionKind.FAULT, TICK))
         moves[:] = False
         moves[component[edges.origin[within & (edges.action == tick)]]] = True
-    return component, ~(left | cut)[component], (cut & ~left)[component], moves[component]
+    return _ComponentClasses(component, ~(left | cut)[component], (cut & ~left)[component], moves[component])
 
 
 def _find_flapping_states(component: NDArray[np.int32], resting: Flags, true: Flags) -> Flags:

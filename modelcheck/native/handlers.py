@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression, emit_map_entry, emit_set_loop
 from oneleader.modelcheck.native.rows import flat_cell
@@ -264,7 +264,15 @@ def _emit_assign(statement: Assign, emitter: Emitter) -> str:
     return f"{{ {declaration} {check} {loop} {target}[{key}] = {value}; }}"
 
 
-def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Emitter) -> tuple[str, list[str], str]:
+class _MessageArguments(NamedTuple):
+    """The C code that evaluates the arguments of a message."""
+
+    declarations: str
+    codes: list[str]
+    fit_condition: str
+
+
+def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Emitter) -> _MessageArguments:
     """Return C declarations of a message's arguments, their codes, and a condition that all of them fit.
 
     If an argument exceeds its cap, the step is marked as beyond a bound and the message is not sent.
@@ -284,7 +292,7 @@ def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Em
                 within = f"({name} == {emit_none(of)} || {within})"
             lines.append(f"if (beyond < 0 && {exceeded}) beyond = {bound};")
             fits.append(within)
-    return " ".join(lines), codes, " && ".join(fits) or "1"
+    return _MessageArguments(" ".join(lines), codes, " && ".join(fits) or "1")
 
 
 def _emit_send(message: str, arguments: tuple[Expression, ...], receiver: str, emitter: Emitter) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from oneleader.modelcheck.native.state_layout import WORD_BITS, Block, Layout
 from oneleader.modelcheck.native.values import c_type, from_code, to_code
@@ -101,7 +102,17 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
                 yield f"{head} {{ (void)row; return {int(flag == 'up')}; }}"
 
 
-def _iter_chunks(layout: Layout) -> Iterator[tuple[int, int, int, int, int]]:
+class _Chunk(NamedTuple):
+    """A range of bits that is copied between a row and a state."""
+
+    row_word: int
+    row_bit: int
+    state_word: int
+    state_bit: int
+    length: int
+
+
+def _iter_chunks(layout: Layout) -> Iterator[_Chunk]:
     """Yield the bit ranges that packing copies, as (row word, row bit, state word, state bit, length)."""
     offset = 0
     for index, used in enumerate(layout.used):
@@ -111,7 +122,7 @@ def _iter_chunks(layout: Layout) -> Iterator[tuple[int, int, int, int, int]]:
             word, bit = divmod(position, WORD_BITS)
             free_bits = (WORD_BITS - 1 if word == 0 else WORD_BITS) - bit
             bits = min(free_bits, used - done)
-            yield index, done, word, bit, bits
+            yield _Chunk(index, done, word, bit, bits)
             done += bits
             offset += bits
 

@@ -166,7 +166,9 @@ def _choose_layout(narrative: TraceDescription, width: int) -> Columns | None:
     ]
     labels = _measure_labels(narrative)
 
-    def try_layout(gaps: Sequence[int], left: int, right: int, labelled: bool, numbered: bool) -> Columns | None:
+    def try_layout(
+        gaps: Sequence[int], left: int, right: int, *, labelled: bool = False, numbered: bool = False
+    ) -> Columns | None:
         at = tuple(accumulate(gaps, initial=gutter + left))
         text = at[-1] + right + 3
         return Columns(at, text, width - text, labelled, numbered) if width - text >= MIN_TEXT_COLUMNS else None
@@ -180,13 +182,13 @@ def _choose_layout(narrative: TraceDescription, width: int) -> Columns | None:
         # Use uneven gaps only with several process types. Among peers they would wrongly suggest a grouping.
         has_several_kinds = len({name.kind for name in narrative.names}) > 1
         for gaps in ([max(wide)] * len(wide), *([wide] if has_several_kinds else [])):
-            if (layout := try_layout(gaps, *overhang, True, False)) is not None:
+            if (layout := try_layout(gaps, *overhang, labelled=True)) is not None:
                 return layout
     for gap in range(MAX_GAP_COLUMNS, MIN_GAP_COLUMNS - 1, -1):
-        if (layout := try_layout([max(gap, name) for name in name_gaps], *overhang, False, False)) is not None:
+        if (layout := try_layout([max(gap, name) for name in name_gaps], *overhang)) is not None:
             return layout
     for gap in range(MAX_GAP_COLUMNS, MIN_GAP_COLUMNS - 1, -1):
-        if (layout := try_layout([gap] * len(name_gaps), 1, 1, False, True)) is not None:
+        if (layout := try_layout([gap] * len(name_gaps), 1, 1, numbered=True)) is not None:
             return layout
     return None
 

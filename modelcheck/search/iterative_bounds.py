@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from oneleader.modelcheck.base.timeout import interrupt_after
 from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, Watch
@@ -24,7 +25,16 @@ DEFAULT_GROWTH_FACTOR = 10.0
 MAX_OVERRUN_FACTOR = 2.0
 """A search is not started if its expected duration is at least this multiple of the remaining time."""
 
-Raise = Callable[[int], tuple[str, Row, tuple[Fault, ...]]]
+
+class RaisedLimit(NamedTuple):
+    """A check row and its faults after one limit was raised."""
+
+    description: str
+    row: Row
+    faults: tuple[Fault, ...]
+
+
+Raise = Callable[[int], RaisedLimit]
 """A function that raises a bound by an increment, and returns its description, the new row and the new faults."""
 
 
@@ -190,9 +200,9 @@ def iter_raisable_bounds(protocol: Protocol, row: Row, options: Options, took: l
 
 
 def _make_channel_raiser(row: Row, faults: tuple[Fault, ...]) -> Raise:
-    def higher(increment: int) -> tuple[str, Row, tuple[Fault, ...]]:
+    def higher(increment: int) -> RaisedLimit:
         channel = (row.channel or DEFAULT_CHANNEL) + increment
-        return f"channel <= {channel}", replace(row, channel=channel), faults
+        return RaisedLimit(f"channel <= {channel}", replace(row, channel=channel), faults)
 
     return higher
 
@@ -204,9 +214,9 @@ def _format_bound(bound: Bound, protocol: Protocol) -> str:
 
 
 def _make_bound_raiser(protocol: Protocol, row: Row, faults: tuple[Fault, ...], at: int) -> Raise:
-    def higher(increment: int) -> tuple[str, Row, tuple[Fault, ...]]:
+    def higher(increment: int) -> RaisedLimit:
         bound = replace(row.bounds[at], limit=row.bounds[at].limit + increment)
-        return (
+        return RaisedLimit(
             _format_bound(bound, protocol),
             replace(row, bounds=(*row.bounds[:at], bound, *row.bounds[at + 1 :])),
             faults,
@@ -216,19 +226,19 @@ def _make_bound_raiser(protocol: Protocol, row: Row, faults: tuple[Fault, ...], 
 
 
 def _make_size_raiser(row: Row, faults: tuple[Fault, ...], at: int, kind: str) -> Raise:
-    def higher(increment: int) -> tuple[str, Row, tuple[Fault, ...]]:
+    def higher(increment: int) -> RaisedLimit:
         sizes = row.sizes[0]
         size = sizes[at] + increment
-        return f"{size} {kind}s", replace(row, sizes=((*sizes[:at], size, *sizes[at + 1 :]),)), faults
+        return RaisedLimit(f"{size} {kind}s", replace(row, sizes=((*sizes[:at], size, *sizes[at + 1 :]),)), faults)
 
     return higher
 
 
 def _make_fault_raiser(row: Row, faults: tuple[Fault, ...], at: int) -> Raise:
-    def higher(increment: int) -> tuple[str, Row, tuple[Fault, ...]]:
+    def higher(increment: int) -> RaisedLimit:
         before = faults[at]
         assert before.up_to is not None
         fault = replace(before, up_to=before.up_to + increment)
-        return str(fault), row, (*faults[:at], fault, *faults[at + 1 :])
+        return RaisedLimit(str(fault), row, (*faults[:at], fault, *faults[at + 1 :]))
 
     return higher

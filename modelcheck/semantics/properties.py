@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import combinations
+from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
@@ -183,7 +184,15 @@ def meets_definition(model: Model, definition: Definition, members: frozenset[in
     return bool(evaluate(definition.body, scope))
 
 
-def find_disjoint_quorums(model: Model) -> tuple[str, frozenset[int], frozenset[int]] | None:
+class DisjointQuorums(NamedTuple):
+    """Two quorums of a process type that have no common member."""
+
+    kind: str
+    first: frozenset[int]
+    second: frozenset[int]
+
+
+def find_disjoint_quorums(model: Model) -> DisjointQuorums | None:
     """Return a process type and two disjoint quorums of it, or None if all quorums intersect.
 
     For an `ordered` type, every subset is tried. For interchangeable processes, one subset of each size is enough,
@@ -213,7 +222,7 @@ def find_disjoint_quorums(model: Model) -> tuple[str, frozenset[int], frozenset[
             )
         for first, second in pairs:
             if second is not None:
-                return kind, first, second
+                return DisjointQuorums(kind, first, second)
     return None
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import product
+from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.evaluate import (
     Scope,
@@ -413,41 +414,49 @@ def _collect_values(expression: Expression, scope: Scope) -> dict[str, str]:
     return values
 
 
-def _read(expression: Expression, scope: Scope) -> Iterator[tuple[str, Expression, Scope]]:
+class _Read(NamedTuple):
+    """A value that an expression reads."""
+
+    label: str
+    expression: Expression
+    scope: Scope
+
+
+def _read(expression: Expression, scope: Scope) -> Iterator[_Read]:
     """Yield a label, a subexpression and its evaluation scope for each value that an expression reads."""
     match expression:
         case Read(process, variable):
             yield from _read_process(process, scope)
-            yield f"{_resolve_process(process, scope)}.{variable}", expression, scope
+            yield _Read(f"{_resolve_process(process, scope)}.{variable}", expression, scope)
         case Entry(Read(process, variable), key):
             yield from _read_process(process, scope)
             yield from _read(key, scope)
             key_text = show_value(evaluate(key, scope), key.type)
-            yield f"{_resolve_process(process, scope)}.{variable}[{key_text}]", expression, scope
+            yield _Read(f"{_resolve_process(process, scope)}.{variable}[{key_text}]", expression, scope)
         case IsArmed(process, timer):
             yield from _read_process(process, scope)
-            yield f"{_resolve_process(process, scope)}.armed({timer})", expression, scope
+            yield _Read(f"{_resolve_process(process, scope)}.armed({timer})", expression, scope)
         case IsUp(process):
             yield from _read_process(process, scope)
-            yield f"up({_resolve_process(process, scope)})", expression, scope
+            yield _Read(f"up({_resolve_process(process, scope)})", expression, scope)
         case Next(operand):
             assert scope.after is not None
             after = replace(scope, read=make_reader(scope.model, scope.after), state=scope.after, after=None)
             for label, part, part_scope in _read(operand, after):
-                yield f"next({label})", part, part_scope
+                yield _Read(f"next({label})", part, part_scope)
         case Comprehension() | Quantification() | MessageQuantification() | LeaderQuantification() | Neighbour():
-            yield show(expression), expression, scope
+            yield _Read(show(expression), expression, scope)
         case Apply():
             for part in expression.arguments:
                 yield from _read(part, scope)
             if not isinstance(expression.type, BoolType):
-                yield show(expression), expression, scope
+                yield _Read(show(expression), expression, scope)
         case _:
             for part in children(expression):
                 yield from _read(part, scope)
 
 
-def _read_process(process: Expression, scope: Scope) -> Iterator[tuple[str, Expression, Scope]]:
+def _read_process(process: Expression, scope: Scope) -> Iterator[_Read]:
     """Yield the reads needed to evaluate `process`, unless it is just `self` or a local variable."""
     if not isinstance(process, Self | Local):
         yield from _read(process, scope)

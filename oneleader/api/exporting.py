@@ -71,7 +71,7 @@ def export(
     exported = {declared.name for declared in model.protocol.properties}
     instance = replace(model, left_out=tuple(prop for prop in protocol.properties if prop.name not in exported))
     if to == "tla":
-        files = _export_tla(instance, symmetry, inductive)
+        files = _export_tla(instance, symmetry=symmetry, with_inductive=inductive)
     elif to == "murphi":
         from oneleader.codegen.murphi.program import export_murphi
 
@@ -93,7 +93,7 @@ def build_model(protocol: Protocol, within: str | None, faults: str | None = Non
     return build_models(protocol, check, options)[0]
 
 
-def _export_tla(instance: Instance, symmetry: bool, with_inductive: bool) -> dict[str, str]:
+def _export_tla(instance: Instance, *, symmetry: bool, with_inductive: bool) -> dict[str, str]:
     from oneleader.codegen.tla.inductive import export_induction_check
     from oneleader.codegen.tla.module import export_tla
 

@@ -8,6 +8,7 @@ import socket
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from oneleader.cli.console import fail
@@ -16,7 +17,15 @@ from oneleader.runtime.transport.addresses import Address, AddressError, parse_a
 PORTS = {"http": 80, "https": 443}
 
 
-def parse_service_url(address: str) -> tuple[str, str, int]:
+class ServiceAddress(NamedTuple):
+    """The parts of a service URL."""
+
+    scheme: str
+    host: str
+    port: int
+
+
+def parse_service_url(address: str) -> ServiceAddress:
     """Parse a URL into its scheme, host and port. Exit with status 2 if it is incomplete or has other parts."""
     try:
         url = urlsplit(address)
@@ -27,7 +36,7 @@ def parse_service_url(address: str) -> tuple[str, str, int]:
         fail(f"{address}: expected the address of a service without a path, such as http://127.0.0.1:8000")
     if url.query or url.fragment:
         fail(f"{address}: expected an address without a query")
-    return url.scheme, host, port or PORTS[url.scheme]
+    return ServiceAddress(url.scheme, host, port or PORTS[url.scheme])
 
 
 @contextmanager

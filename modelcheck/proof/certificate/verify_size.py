@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import repeat
 from pathlib import Path
+from typing import NamedTuple
 
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.executor import process_pool
@@ -253,11 +254,19 @@ def _describe_undecided_goals(
             yield f"{name}/{obligation}: cvc5 answered {answer} for {goal}"
 
 
-def _iter_goal_answers(rebuilt: Sequence[ObligationFile], results: Sequence[Answers]) -> Iterator[tuple[str, str, str]]:
+class _GoalAnswer(NamedTuple):
+    """The solver's answer for one goal of an obligation."""
+
+    obligation: str
+    goal: str
+    answer: str
+
+
+def _iter_goal_answers(rebuilt: Sequence[ObligationFile], results: Sequence[Answers]) -> Iterator[_GoalAnswer]:
     """Yield (obligation name, goal, answer) for every goal."""
     for obligation, answers in zip(rebuilt, results, strict=True):
         for goal, (answer, _) in zip(obligation.goals, answers, strict=True):
-            yield obligation.name, goal, answer
+            yield _GoalAnswer(obligation.name, goal, answer)
 
 
 # Refutations ---------------------------------------------------------------------------------------------------------

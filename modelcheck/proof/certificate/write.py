@@ -22,7 +22,7 @@ from dataclasses import asdict, dataclass, replace
 from errno import ENOTDIR
 from os import strerror
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.system_files import has_user_files
@@ -86,9 +86,17 @@ def group_directory(without: Iterable[FaultKind]) -> str:
     return f"without-{'-'.join(words)}/" if words else ""
 
 
+class PropositionalGoal(NamedTuple):
+    """A goal that gets a DRUP refutation."""
+
+    file_name: str
+    title: str
+    obligation: Obligation
+
+
 def iter_propositional_goals(
     setting: Setting, clauses: tuple[str, ...], uses: Mapping[str, Uses]
-) -> Iterator[tuple[str, str, Obligation]]:
+) -> Iterator[PropositionalGoal]:
     """Yield (file name, title, obligation) for each goal of a fixed size that should get a DRUP refutation.
 
     Each obligation has one goal and only the hypotheses that it needs. A timed spec yields nothing, because the
@@ -100,7 +108,7 @@ def iter_propositional_goals(
         for goal in obligation.goals:
             needed = uses.get(obligation.name, {}).get(goal.name)
             held = tuple(held for held in obligation.hypotheses if needed is None or held.name in needed)
-            yield (
+            yield PropositionalGoal(
                 f"{obligation.name}.{goal.name}",
                 f"{obligation.title}: {goal.name}",
                 replace(obligation, hypotheses=held, goals=(goal,)),

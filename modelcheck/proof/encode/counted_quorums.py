@@ -7,6 +7,7 @@ fixed group. The existence of two disjoint quorums therefore becomes a query in 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_expression
 from oneleader.modelcheck.proof.encode.logic import apply, conjunction, equal, implication, negation
@@ -22,8 +23,16 @@ from oneleader.spec.protocol import Definition, Expression
 from oneleader.spec.show import show
 
 
-def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[tuple[str, str, str]]:
-    """Yield (name, title, script) for the obligations of one quorum system.
+class QuorumObligation(NamedTuple):
+    """An obligation about quorums, as a complete SMT-LIB script."""
+
+    name: str
+    title: str
+    script: str
+
+
+def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[QuorumObligation]:
+    """Yield the obligations of one quorum system.
 
     They show that a superset of a quorum is a quorum, and that a quorum exists, which is needed because SMT sorts are
     never empty. Raises UnprovableError.
@@ -35,25 +44,25 @@ def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[
     if groups.groups:
         _require_satisfiable(setting, kind, definition)
     grows = _render_counting_query(setting, system, system, "(<= {a} {b})", "(not {other})")
-    yield f"{prefix}-grow", f"every superset of a quorum of {kind}s is a quorum", grows
+    yield QuorumObligation(f"{prefix}-grow", f"every superset of a quorum of {kind}s is a quorum", grows)
     exist = _render_counting_query(setting, system, system, "(= {a} {n})", "true", "(not {one})")
-    yield f"{prefix}-exist", f"all {kind}s together are a quorum", exist
+    yield QuorumObligation(f"{prefix}-exist", f"all {kind}s together are a quorum", exist)
     for group, (name, fixed) in enumerate(groups.groups.items(), 1):
         if _is_singleton_group(setting, kind, fixed):
             title = f"{name} contains exactly one {kind}, for any number of {kind}s"
-            yield f"one-{kind}-in-group-{group}", title, _render_singleton_query(setting, kind, fixed)
+            yield QuorumObligation(f"one-{kind}-in-group-{group}", title, _render_singleton_query(setting, kind, fixed))
 
 
-def build_intersection_obligation(setting: Setting, one: QuorumSystem, other: QuorumSystem) -> tuple[str, str, str]:
-    """Return (name, title, script) for the obligation that quorums of two systems intersect. Raises UnprovableError."""
+def build_intersection_obligation(setting: Setting, one: QuorumSystem, other: QuorumSystem) -> QuorumObligation:
+    """Return the obligation that quorums of two systems intersect. Raises UnprovableError."""
     kind = one.kind
     text = _render_counting_query(setting, one, other, "(<= (+ {a} {b}) {n})", "{other}")
     if one == other and one.is_built_in:
         title = f"any two quorums of any number of {kind}s have a {kind} in common"
-        return f"quorums-of-{kind}-intersect", title, text
+        return QuorumObligation(f"quorums-of-{kind}-intersect", title, text)
     names = one.definition.name, other.definition.name
     title = f"any {names[0]} and any {names[1]} of any number of {kind}s have a {kind} in common"
-    return f"{names[0]}-meets-{names[1]}-of-{kind}", title, text
+    return QuorumObligation(f"{names[0]}-meets-{names[1]}-of-{kind}", title, text)
 
 
 def _render_counting_query(

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.encode.counted_quorums import build_intersection_obligation, iter_quorum_obligations
+from oneleader.modelcheck.proof.encode.counted_quorums import (
+    QuorumObligation,
+    build_intersection_obligation,
+    iter_quorum_obligations,
+)
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMBER, Term, apply, subterms
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
@@ -26,10 +30,10 @@ from oneleader.spec.types import ProcessType
 # Obligations ---------------------------------------------------------------------------------------------------------
 
 
-def build_quorum_obligations(setting: Setting) -> tuple[tuple[str, str, str], ...]:
-    """Return (name, title, SMT-LIB script) for each obligation about quorums. Raises UnprovableError."""
+def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
+    """Return the obligations about quorums. Raises UnprovableError."""
     _reject_local_quorum(setting)
-    files: list[tuple[str, str, str]] = []
+    files: list[QuorumObligation] = []
     for kind, definition in quorum_definitions(setting.model):
         size = setting.size[kind]
         if size is not None:
@@ -52,7 +56,7 @@ def _reject_local_quorum(setting: Setting) -> None:
 
 def _build_fixed_size_obligations(
     setting: Setting, kind: str, definition: Definition, size: int
-) -> list[tuple[str, str, str]]:
+) -> list[QuorumObligation]:
     """Build the obligations that the enumerated quorums match the definition, and that any two intersect."""
     names = [f"in.{index + 1}" for index in range(size)]
     others = [f"also.in.{index + 1}" for index in range(size)]
@@ -73,8 +77,12 @@ def _build_fixed_size_obligations(
         f"; and nobody is in both\n{disjoint}(check-sat)\n"
     )
     return [
-        (f"quorum-of-{kind}-is-as-defined", f"the encoded quorums of {kind}s match the definition", exact),
-        (f"quorums-of-{kind}-intersect", f"any two quorums of {size} {kind}s have a {kind} in common", intersection),
+        QuorumObligation(
+            f"quorum-of-{kind}-is-as-defined", f"the encoded quorums of {kind}s match the definition", exact
+        ),
+        QuorumObligation(
+            f"quorums-of-{kind}-intersect", f"any two quorums of {size} {kind}s have a {kind} in common", intersection
+        ),
     ]
 
 

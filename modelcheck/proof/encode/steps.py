@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import islice
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.proof.encode.clocks import encode_tick, has_run_long_enough
 from oneleader.modelcheck.proof.encode.expressions import encode_condition, encode_expression
@@ -111,7 +111,15 @@ def _dispatch_event(
         yield make_unit(before, event.unhandled, event.step, event.kind, event.constants, enabled, outcome)
 
 
-def _bind_choices(handler: Handler, run: HandlerState) -> tuple[HandlerState, tuple[Term, ...], tuple[Term, ...]]:
+class _BoundChoices(NamedTuple):
+    """A handler state whose choices are bound to new constants."""
+
+    state: HandlerState
+    constants: tuple[Term, ...]
+    constraints: tuple[Term, ...]
+
+
+def _bind_choices(handler: Handler, run: HandlerState) -> _BoundChoices:
     """Bind a handler's choices to new constants. Return the run, the constants and the constraints on them."""
     chosen: list[Term] = []
     conditions: list[Term] = []
@@ -120,7 +128,7 @@ def _bind_choices(handler: Handler, run: HandlerState) -> tuple[HandlerState, tu
         chosen.append(apply(f"chosen.{number_}", process_sort(domain.kind)))
         conditions.append(domain.has(chosen[-1]))
         run = replace(run, locals={**run.locals, choice.local.identity: chosen[-1]})
-    return run, tuple(chosen), tuple(conditions)
+    return _BoundChoices(run, tuple(chosen), tuple(conditions))
 
 
 def _describe_handler(before: IntermediateState, handler: Handler) -> str:

@@ -4,6 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
+
+
+class CurrentLeader(NamedTuple):
+    """A node that reports that it is the leader, and since when."""
+
+    name: str
+    token: int
+    since: float
 
 
 @dataclass
@@ -41,9 +50,9 @@ class LeadershipHistory:
         claimants = " and ".join(f"{name} (token {self.leading[name][0]})" for name in by_token)
         return f"{claimants} {'both' if len(by_token) == 2 else 'all'} claim to be the leader"
 
-    def get_current_leader(self) -> tuple[str, int, float] | None:
+    def get_current_leader(self) -> CurrentLeader | None:
         """Return the name, token and start time of the leader with the highest token, if any."""
         if not self.leading:
             return None
         name = max(self.leading, key=lambda node: self.leading[node][0])
-        return name, *self.leading[name]
+        return CurrentLeader(name, *self.leading[name])

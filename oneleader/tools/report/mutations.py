@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import islice
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.mutations.classify import (
@@ -125,25 +125,33 @@ def convert_mutant(result: MutantResult) -> Mutant:
     )
 
 
+class _MutantRow(NamedTuple):
+    """The cells that describe the result for a mutant."""
+
+    result: str
+    killed_by: str
+    explanation: str
+
+
 def _describe_fate(
     fate: KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant,
-) -> tuple[str, str, str]:
+) -> _MutantRow:
     """Return the result, the property that kills the mutant, and an explanation."""
     match fate:
         case KilledMutant(by, length, within, why):
             if by == COVERAGE or length is None:
-                return "noticed", "" if by == COVERAGE else by, why
-            return "noticed", by, f"after {format_count(length, 'step')} with {within}"
+                return _MutantRow("noticed", "" if by == COVERAGE else by, why)
+            return _MutantRow("noticed", by, f"after {format_count(length, 'step')} with {within}")
         case SurvivingMutant(_, length, within, _):
-            return (
+            return _MutantRow(
                 "not noticed",
                 "",
                 f"a run of {format_count(length, 'step')} with {within} distinguishes it from the spec",
             )
         case EquivalentMutant(within, reached):
             bounds = f" within {', '.join(reached)}" if reached else ""
-            return "no difference", "", f"no run differs with {', '.join(within)}{bounds}"
+            return _MutantRow("no difference", "", f"no run differs with {', '.join(within)}{bounds}")
         case UnclassifiedMutant(why):
-            return "not known", "", why
+            return _MutantRow("not known", "", why)
         case _:
             assert_never(fate)

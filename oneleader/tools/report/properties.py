@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import assert_never
+from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, MINORITY_TEXT
@@ -110,17 +110,25 @@ def format_formula(declared: Property) -> str:
             assert_never(declared.kind)
 
 
-def _determine_verdict(evidence: Evidence, name: str) -> tuple[str, str, list[str]]:
+class _PropertyVerdict(NamedTuple):
+    """A property's result, and the sizes to which it applies."""
+
+    result: str
+    sizes: str
+    remarks: list[str]
+
+
+def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
     """Return a property's result, the sizes to which it applies, and any remarks."""
     protocol = evidence.protocol
     refuted = next((item for item in evidence.refuted if item.property == name), None)
     if refuted is not None:
-        return Result.VIOLATED.value, _describe_violation_scope(protocol, refuted), []
+        return _PropertyVerdict(Result.VIOLATED.value, _describe_violation_scope(protocol, refuted), [])
     sizes = [size for item in evidence.believed if name in item.properties for size in item.sizes]
     if sizes:
-        return PROVED, describe_sizes(protocol, sizes), []
+        return _PropertyVerdict(PROVED, describe_sizes(protocol, sizes), [])
     if recovery_sizes := evidence.list_recovery_sizes(name):
-        return (
+        return _PropertyVerdict(
             PROVED,
             describe_recovery_sizes(protocol, recovery_sizes),
             ["the goal can be reached; there is no deadline"],
@@ -131,8 +139,8 @@ def _determine_verdict(evidence: Evidence, name: str) -> tuple[str, str, list[st
         if matching:
             # A witness stays valid whatever the other searches found, so it needs no caveats.
             remarks = [] if result is Result.WITNESSED else list(_list_caveats(protocol, name, matching, results))
-            return result.value, describe_bounded_sizes(protocol, matching, " ({})"), remarks
-    return Result.UNDECIDED.value, "", []
+            return _PropertyVerdict(result.value, describe_bounded_sizes(protocol, matching, " ({})"), remarks)
+    return _PropertyVerdict(Result.UNDECIDED.value, "", [])
 
 
 def _describe_violation_scope(protocol: Protocol, refuted: RefutedProperty) -> str:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.base.executor import process_pool
@@ -143,9 +143,17 @@ def _explain_failure(watch: Monitor, error: ImpossibleStepError) -> Problem:
     raise AssertionError("a failure is explained or is none of the model")
 
 
+class ShrunkRun(NamedTuple):
+    """A failing run after its schedule was shrunk."""
+
+    original_event_count: int
+    schedule: Schedule
+    run: Run
+
+
 def shrink_failing_run(
     protocol: Protocol, processes: Processes, world: World, seed: int, changing: UpgradeSetup | None = None
-) -> tuple[int, Schedule, Run]:
+) -> ShrunkRun:
     """Shrink the failing run of `seed`.
 
     Returns:
@@ -165,7 +173,7 @@ def shrink_failing_run(
 
     happened = tuple(event for event in whole if event.at <= end)
     schedule = shrink_schedule(happened, fails)
-    return len(happened), schedule, run(protocol, processes, world, seed, schedule, first.watch, changing)
+    return ShrunkRun(len(happened), schedule, run(protocol, processes, world, seed, schedule, first.watch, changing))
 
 
 def _classify_problem(problem: Problem | None) -> tuple[type, str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.tune.measurements import COUNTED, NONE_SEEN, Measurement
@@ -98,11 +99,19 @@ def _split_into_probes(
     return probes
 
 
-def _plan_next_round(result: Measurement, results: Sequence[Measurement], allowed: float) -> tuple[int, int, int]:
+class _RoundPlan(NamedTuple):
+    """How many more samples of each kind a setting needs."""
+
+    failovers: int
+    windows: int
+    crash_free_runs: int
+
+
+def _plan_next_round(result: Measurement, results: Sequence[Measurement], allowed: float) -> _RoundPlan:
     """Return how many more failovers, windows and crash-free runs a setting needs."""
     on_front = result in find_pareto_front(results)
     if result.is_unstable or not (_is_candidate(result, results, allowed) or on_front):
-        return 0, 0, 0
+        return _RoundPlan(0, 0, 0)
     failovers = windows = 0
     count = len(result.sample.elections)
     is_precise = (
@@ -119,7 +128,7 @@ def _plan_next_round(result: Measurement, results: Sequence[Measurement], allowe
         and not result.sample.nothing_rare
     ):
         windows = max(window_count, WINDOWS_PER_PROBE)
-    return failovers, windows, int(windows > 0)
+    return _RoundPlan(failovers, windows, int(windows > 0))
 
 
 def _is_precise(estimate: Estimate, part: float) -> bool:
