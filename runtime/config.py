@@ -24,6 +24,7 @@ from oneleader.runtime.durations import (
     resolve_timers,
 )
 from oneleader.runtime.process import Name, Process, Timer
+from oneleader.runtime.sole_member import leads_alone
 from oneleader.runtime.storage import FOUNDED_BY
 from oneleader.runtime.text_file import TextDecodeError, read_text
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
@@ -324,7 +325,9 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     own_timers, lease, longest = timers[me.kind], _lease_seconds(timers), _parse_longest_lease(config)
     if founders:
         sizes[me.kind] = 1 + max(*founders, *(name.number for name in addresses if name.kind == me.kind))
-    return Settings(config, me, addresses, listen, sizes, own_timers, tuple(warnings), lease, longest, founders)
+    settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders)
+    warnings += _warn_about_sole_member(kinds[me.kind], settings)
+    return msgspec.structs.replace(settings, warnings=tuple(warnings))
 
 
 FOUNDERS = "founders"
@@ -360,9 +363,7 @@ def _validate_wanted_members(config: Config, me: Name, founders: frozenset[int])
         if name not in config.members or not name.removeprefix(me.kind).isdecimal():
             raise ConfigError(f"wanted-members: {name!r} is not a {me.kind} in [members]; add its address there")
     if len(set(config.wanted_members)) == 1:
-        raise ConfigError(
-            "wanted-members: list at least two members, because a single one would wait forever for a vote"
-        )
+        raise ConfigError("wanted-members: list at least two members, because a cluster cannot shrink to one")
 
 
 def _lease_seconds(timers: Timers) -> float:
@@ -468,6 +469,15 @@ def _warn_about_even_size(process: Process[Any, Any], count: int) -> list[str]:
     if process.confirmation is None or count % 2:
         return []
     return [f"{count} {process.kind}s tolerate no more failures than {count - 1}, and need a larger quorum"]
+
+
+def _warn_about_sole_member(process: Process[Any, Any], settings: Settings) -> list[str]:
+    if sum(settings.sizes.values()) > 1 or process.actions or leads_alone(process, settings.everyone):
+        return []
+    return [
+        f"{process.protocol} does not elect a leader by itself in a cluster of one; add members, or use the "
+        "`production` spec"
+    ]
 
 
 # This name is from version 0.1.0.

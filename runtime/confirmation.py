@@ -52,6 +52,13 @@ class AcknowledgementLog:
         if at + self.lasts > self.until:
             self.until = max(self.until, self._latest() + self.lasts)
 
+    def confirm_alone(self, at: float) -> bool:
+        """Extend confirmed leadership from `at` if this process is a quorum by itself, and return whether it is."""
+        if not self.is_quorum(frozenset((self.me,))):
+            return False
+        self.until = max(self.until, at + self.lasts)
+        return True
+
     def shift_back(self, seconds: float) -> None:
         """Move all recorded times back by `seconds`, for which the clock was stopped."""
         self._sent = {number: at - seconds for number, at in self._sent.items()}

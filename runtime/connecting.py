@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -27,11 +28,17 @@ def tls_files(settings: Settings) -> TlsFiles | None:
     return TlsFiles(certificate, key, Path(tls.authority))
 
 
-def to_peers(settings: Settings, transport: Transport) -> Callable[[Name, bytes], None]:
-    """Return a send function that drops messages to non-peers, such as a process type omitted from `members`."""
+def to_peers(settings: Settings, transport: Transport, received: Received) -> Callable[[Name, bytes], None]:
+    """Return a send function that drops messages to non-peers, such as a process type omitted from `members`.
+
+    A message that the node sends to itself is passed to `received` after the current step.
+    """
+    loop = asyncio.get_running_loop()
 
     def send(to: Name, payload: bytes) -> None:
-        if to in settings.peers:
+        if to == settings.me:
+            loop.call_soon(received, settings.me, payload)
+        elif to in settings.peers:
             transport.send(to, payload)
 
     return send

@@ -32,7 +32,7 @@ RETRY_SECONDS = 0.1
 MAX_MEMBER_NUMBER = 999
 """The highest number in a member's name."""
 MIN_MEMBERS = 2
-"""The minimum number of members. A single member would wait forever for a vote."""
+"""The fewest members that a removal may leave, because it needs a quorum without the leaving member."""
 STATUS_REPORT_SECONDS = 3.0
 """Seconds after which the requester receives a report of what the change is waiting for."""
 FAREWELL_SECONDS = 1.0

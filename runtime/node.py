@@ -450,6 +450,9 @@ async def open_node(
         if not replica.received(sender, payload):
             raise MalformedPayloadError
 
+    def on_own_message(sender: Name, payload: bytes) -> None:
+        replica.received(sender, payload)
+
     def on_disconnect(peer: Name) -> None:
         if config.hints and not process.timed:
             probe = loop.create_task(probe_peer(peer))
@@ -515,7 +518,7 @@ async def open_node(
             transport = create_tcp_transport(
                 settings, process, on_message, on_disconnect, on_note, random, registry, greetings, strangers
             )
-        send = to_peers(settings, transport)
+        send = to_peers(settings, transport, on_own_message)
         world = World(
             loop,
             random,

@@ -392,8 +392,11 @@ class Replica:
         sent = [(receiver, outgoing) for receiver, outgoing, _ in letters]
         if token is None and self.counts.elections.since is not None:
             self._count_failed_election(sent)
+        is_own_quorum = False
         if token is not None and self._confirmed is not None:
             self._confirmed.record_sent((outgoing.number for _, outgoing in sent), now)
+            if is_own_quorum := self._confirmed.confirm_alone(now):
+                self.counts.elections.record_confirmation(now)
         if self._world.record is not None:
             self._step_count += 1
             took = Took(
@@ -403,6 +406,8 @@ class Replica:
         if token != self._token:
             self._token = token
             self.turned = event, name, sender
+            self._world.changed()
+        elif is_own_quorum:
             self._world.changed()
 
     def _count_failed_election(self, sent: list[tuple[Name, Letter]]) -> None:

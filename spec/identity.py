@@ -148,6 +148,26 @@ RELEASED: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """The text hashes of released built-in specs, by identity. Older nodes and files identify a spec by these."""
 
+COMPATIBLE: Final[Mapping[str, str]] = {
+    # members
+    "1:dd6e6078a0653eb03c5b12479cc14b1fd6eca0a8dc3fbfd3ccfa132e28f26a9e": (
+        "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
+    ),
+    # production
+    "1:573a629060637305faf92939e14d9a0169ccb71bf3bda4c766cd3ca7dc2ba5ca": (
+        "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5"
+    ),
+    # production_members
+    "1:69e7a4b6273d5ab670f36ee02f653de9e724f5cb5a3a1027ec525c037b591b39": (
+        "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
+    ),
+}
+"""The released identity under which a changed built-in spec still runs, by its current identity.
+
+These specs differ from their releases only in messages that a sole member sends to itself. Their networks may lose
+messages, so every run of a cluster that mixes both versions is also a run of the current spec.
+"""
+
 
 def identity(protocol: Protocol) -> str:
     """Return the identity of a protocol. It must be the protocol as written, not a result of `with_clocks`."""
@@ -158,9 +178,11 @@ def identity(protocol: Protocol) -> str:
 def spec_names(protocol: Protocol) -> tuple[str, ...]:
     """Return all identifiers of a protocol: its identity, the hashes of equivalent released texts, and its text hash.
 
-    Older nodes that do not support identities usually run a released text, and go by the first hash.
+    Older nodes that do not support identities usually run a released text, and go by the first hash. A spec in
+    `COMPATIBLE` keeps its released identity, so that a node can also be rolled back with its state file.
     """
     own, text = identity(protocol), protocol.source.sha256
+    own = COMPATIBLE.get(own, own)
     return (own, *dict.fromkeys((*RELEASED.get(own, ()), text)))
 
 

@@ -86,13 +86,21 @@ class Now(Turn[Message]):
 # Definitions and procedures
 
 
+def sole_node(now: Now) -> int | None:
+    """production.elect:47
+
+    define sole_node(): if node == {self} then self else none
+    """
+    return now.me if now.everyone["node"] == frozenset({now.me}) else None
+
+
 def quorum(now: Now, s: frozenset[int]) -> bool:
     """Return whether the set is a majority."""
     return 2 * len(s) > len(now.everyone["node"])
 
 
 def stand(now: Now) -> None:
-    """production.elect:63
+    """production.elect:67
 
     procedure stand():
         term := term + 1
@@ -115,7 +123,7 @@ def stand(now: Now) -> None:
 
 
 def follow(now: Now, t: int) -> None:
-    """production.elect:107
+    """production.elect:111
 
     procedure follow(t: nat):
         if t > term:
@@ -165,7 +173,7 @@ def on_timeout_election_1(now: Now) -> bool:
 
 
 def on_timeout_election_2(now: Now) -> bool:
-    """production.elect:47
+    """production.elect:50
 
     on timeout election:
         role := asking
@@ -173,6 +181,7 @@ def on_timeout_election_2(now: Now) -> bool:
         content := false
         stop heartbeat
         broadcast ask(term + 1)
+        send yes(term + 1) to sole_node()
         reset election
     """
     now.role = "asking"
@@ -180,12 +189,13 @@ def on_timeout_election_2(now: Now) -> bool:
     now.content = False
     now.stop("heartbeat")
     now.broadcast("node", now.everyone["node"] - {now.me}, Ask(next_term=now.term + 1))
+    now.send("node", sole_node(now), Yes(next_term=now.term + 1))
     now.reset("election")
     return True
 
 
 def on_ask(now: Now, asker: int, t: int) -> bool:
-    """production.elect:55
+    """production.elect:59
 
     on ask(t) from asker if t > term and not content and role != leader:
         send yes(t) to asker
@@ -197,7 +207,7 @@ def on_ask(now: Now, asker: int, t: int) -> bool:
 
 
 def on_yes(now: Now, backer: int, t: int) -> bool:
-    """production.elect:58
+    """production.elect:62
 
     on yes(t) from backer if role == asking and t == term + 1:
         backers := backers + {backer}
@@ -213,7 +223,7 @@ def on_yes(now: Now, backer: int, t: int) -> bool:
 
 
 def on_request_vote(now: Now, candidate: int, t: int) -> bool:
-    """production.elect:73
+    """production.elect:77
 
     on request_vote(t) from candidate if t > term or t == term and voted_for in {none, candidate}:
         follow(t)
@@ -229,7 +239,7 @@ def on_request_vote(now: Now, candidate: int, t: int) -> bool:
 
 
 def on_vote(now: Now, voter: int, t: int) -> bool:
-    """production.elect:78
+    """production.elect:82
 
     on vote(t) from voter if role == candidate and t == term:
         backers := backers + {voter}
@@ -253,7 +263,7 @@ def on_vote(now: Now, voter: int, t: int) -> bool:
 
 
 def on_timeout_heartbeat(now: Now) -> bool:
-    """production.elect:87
+    """production.elect:91
 
     on timeout heartbeat if role == leader:
         broadcast heartbeat(term)
@@ -267,7 +277,7 @@ def on_timeout_heartbeat(now: Now) -> bool:
 
 
 def on_heartbeat_1(now: Now, sender: int, t: int) -> bool:
-    """production.elect:91
+    """production.elect:95
 
     on heartbeat(t) from sender if t >= term:
         follow(t)
@@ -283,7 +293,7 @@ def on_heartbeat_1(now: Now, sender: int, t: int) -> bool:
 
 
 def on_heartbeat_2(now: Now, behind: int, t: int) -> bool:
-    """production.elect:98
+    """production.elect:102
 
     on heartbeat(t) from behind if t < term:
         send newer(term) to behind
@@ -295,7 +305,7 @@ def on_heartbeat_2(now: Now, behind: int, t: int) -> bool:
 
 
 def on_newer(now: Now, ahead: int, t: int) -> bool:
-    """production.elect:101
+    """production.elect:105
 
     on newer(t) from ahead if t > term:
         follow(t)
@@ -307,7 +317,7 @@ def on_newer(now: Now, ahead: int, t: int) -> bool:
 
 
 def on_heartbeat_ack(now: Now, follower_of_mine: int, t: int) -> bool:
-    """production.elect:104
+    """production.elect:108
 
     on heartbeat_ack(t) from follower_of_mine if role == leader and t == term:
         backers := backers + {follower_of_mine}
@@ -319,7 +329,7 @@ def on_heartbeat_ack(now: Now, follower_of_mine: int, t: int) -> bool:
 
 
 def on_transfer(now: Now, to: int) -> bool:
-    """production.elect:118
+    """production.elect:122
 
     input transfer(to: node) if role == leader and to in backers - {self}:
         send take_over(term) to to
@@ -333,7 +343,7 @@ def on_transfer(now: Now, to: int) -> bool:
 
 
 def on_take_over(now: Now, leading: int, t: int) -> bool:
-    """production.elect:122
+    """production.elect:126
 
     on take_over(t) from leading if t == term and role == follower:
         stand()

@@ -208,8 +208,11 @@ def _select_properties(model: Model) -> tuple[Property, ...]:
 
 
 def _restrict_stays_to_smallest(models: list[Model]) -> list[Model]:
-    """Keep `stays` properties only in the smallest models, because their graphs lack symmetry and grow steeply."""
-    fewest = min((sum(model.sizes) for model in models), default=0)
+    """Keep `stays` properties only in the smallest models, because their graphs lack symmetry and grow steeply.
+
+    Models with one or two processes do not count as the smallest, because they have no process outside the quorum.
+    """
+    fewest = min((count for model in models if (count := sum(model.sizes)) > 2), default=2)
     restricted = []
     for model in models:
         claims = model.protocol.properties

@@ -58,7 +58,7 @@ def sample_reference_steps(models: Sequence[Model]) -> Steps:
 
 
 def select_models(protocol: Protocol) -> list[Model]:
-    """Return the smallest model of the spec's first check, and the next larger model of any check.
+    """Return the smallest model in the first row of the spec's first check, and the next larger model of any check.
 
     The second size is needed because a majority of three is also half of three, rounded up. The models are untimed,
     because the effect of a step on a process does not depend on when it happens. All processes are initial members, as
@@ -68,7 +68,8 @@ def select_models(protocol: Protocol) -> list[Model]:
         SpecError: A `nat` variable has no bound.
     """
     protocol = without_time(protocol)
-    first = min(build_models(protocol, protocol.checks[0], Options()), key=_count_processes)
+    first_row = replace(protocol.checks[0], rows=protocol.checks[0].rows[:1])
+    first = min(build_models(protocol, first_row, Options()), key=_count_processes)
     all_models = [model for check in protocol.checks for model in build_models(protocol, check, Options())]
     larger = [model for model in all_models if _count_processes(model) > _count_processes(first)]
     chosen = [first, min(larger, key=_count_processes)] if larger else [first]

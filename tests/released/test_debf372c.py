@@ -11,7 +11,7 @@ from importlib import import_module
 import pytest
 
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.identity import identity
+from oneleader.spec.identity import spec_names
 from oneleader.spec.typecheck import load
 from tests.cli.nodes import PATIENCE
 from tests.released.nodes import cluster
@@ -56,7 +56,7 @@ def current_package(tmp_path_factory):
 
 def test_built_in_specs_keep_their_identities():
     released = read_recording("identities")
-    assert {name: identity(load(list_builtin_specs()[name])[0]) for name in released} == released
+    assert {name: spec_names(load(list_builtin_specs()[name])[0])[0] for name in released} == released
 
 
 @pytest.mark.parametrize(

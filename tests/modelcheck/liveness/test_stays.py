@@ -201,11 +201,11 @@ def test_stays_is_checked_only_on_smallest_models() -> None:
 
 @needs_compiler
 def test_verdict_names_the_checked_size() -> None:
-    text = beats("not leads").replace("check quick: 3 nodes", "check quick: 2, 3 nodes")
+    text = beats("not leads").replace("check quick: 3 nodes", "check quick: 3, 4 nodes")
     protocol, _ = check(Source("p.elect", text))
     said = report(run_check(protocol, protocol.checks[0], Options())).splitlines()
     assert [line.strip() for line in said if line.endswith("only")] == [
-        "stays a_heard_leader        holds within bounds, for 2 nodes only"
+        "stays a_heard_leader        holds within bounds, for 3 nodes only"
     ]
 
 

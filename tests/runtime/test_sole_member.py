@@ -1,0 +1,99 @@
+"""A cluster that has a single member."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from oneleader.codegen.python.in_memory import load_modules
+from oneleader.codegen.python.package import generate_package
+from oneleader.generated.production.node import PROCESS
+from oneleader.generated.raft.node import PROCESS as RAFT
+from oneleader.modelcheck.search.checks import Options, build_models, run_check
+from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.runtime.config import Config, settings_of
+from oneleader.runtime.node import open_node
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.identity import COMPATIBLE, identity
+from oneleader.spec.overrides import check_from
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check, load
+from tests.runtime.node_support import SECONDS
+from tests.support.ports import free_ports
+
+
+def configure(process, directory: Path, ports, number=1, **more):
+    members = {f"node{index}": f"127.0.0.1:{port}" for index, port in enumerate(ports, 1)}
+    config = Config("test", f"node{number}", str(directory / f"node{number}.state"), members, **more)
+    return settings_of(config, {"node": process})
+
+
+async def wait_for_token(node) -> int:
+    async with asyncio.timeout(SECONDS):
+        while (token := node.token()) is None:
+            await node.changed()
+    return token
+
+
+def load_without_own_messages(name: str):
+    lines = list_builtin_specs()[name].read_text(encoding="utf-8").splitlines(keepends=True)
+    return check(Source(name, "".join(line for line in lines if " to sole_" not in line)))[0]
+
+
+def test_sole_member_leads_and_keeps_raising_its_token(tmp_path):
+    settings = configure(PROCESS, tmp_path, free_ports(1))
+
+    async def lead() -> int:
+        async with open_node(settings, PROCESS) as node:
+            token, until = await wait_for_token(node), node.replica.leads_until()
+            async with asyncio.timeout(SECONDS):
+                while node.replica.leads_until() <= until:  # The confirmation is renewed.
+                    await asyncio.sleep(0.01)
+            return token
+
+    assert settings.warnings == ()
+    assert asyncio.run(lead()) < asyncio.run(lead())
+
+
+@pytest.mark.slow
+def test_sole_founder_leads_and_adds_a_member(tmp_path):
+    spec, _ = load(list_builtin_specs()["production_members"])
+    ports = free_ports(2)
+
+    async def grow(process) -> list[str]:
+        first = configure(process, tmp_path, ports[:1], founders=("node1",))
+        second = configure(process, tmp_path, ports, 2, founders=("node1",))
+        async with open_node(first, process) as founder, open_node(second, process), asyncio.timeout(SECONDS):
+            await wait_for_token(founder)
+            await founder.electorate.add("node2", f"127.0.0.1:{ports[1]}")
+            return [str(member) for member in founder.electorate.members()]
+
+    with load_modules(spec, {module.name: module.text for module in generate_package(spec)}) as modules:
+        assert asyncio.run(grow(modules["node"].PROCESS)) == ["node1", "node2"]
+
+
+def test_sole_member_is_warned_if_its_protocol_needs_peers(tmp_path):
+    (warning,) = configure(RAFT, tmp_path, [7101]).warnings
+    assert "cluster of one" in warning
+
+
+@pytest.mark.slow_except("production")
+@pytest.mark.parametrize("name", ["members", "production", "production_members"])
+def test_spec_differs_from_its_release_only_in_messages_to_itself(name):
+    current = identity(load(list_builtin_specs()[name])[0])
+    assert COMPATIBLE[current] == identity(load_without_own_messages(name))
+
+
+@pytest.mark.slow
+def test_checker_finds_a_sole_member_that_never_leads():
+    protocol = load_without_own_messages("production")
+    options = Options(choice=Choice(EngineKind.PYTHON), only=frozenset({"a_leader_is_followed"}))
+    (exploration,) = run_check(protocol, check_from("1 node, term <= 2", protocol, "test"), options).explorations
+    assert exploration.answer is Answer.VIOLATED
+
+
+def test_quick_check_covers_stays_from_one_to_three_nodes():
+    protocol, _ = load(list_builtin_specs()["production"])
+    models = build_models(protocol, protocol.checks[0], Options(only=frozenset({"a_heard_leader_stays"})))
+    assert sorted(model.sizes for model in models) == [(1,), (2,), (3,)]
