@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native import fingerprints
+from oneleader.modelcheck.native.canonical import emit_canonical
 from oneleader.modelcheck.native.checks import check, emit_commit_functions
 from oneleader.modelcheck.native.emit_context import EmitContext, Goals
 from oneleader.modelcheck.native.goals import emit_definitions, emit_goal_functions
@@ -21,7 +22,6 @@ from oneleader.modelcheck.native.shift_numbers import emit_rebase
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.steps import expand
-from oneleader.modelcheck.native.symmetry import emit_canonical
 from oneleader.modelcheck.native.values import restart_names
 from oneleader.modelcheck.native.world import emit_erase_functions, emit_partition_functions
 from oneleader.modelcheck.semantics.model import Model, State, Successor
@@ -125,7 +125,7 @@ def assemble_program(
 
 
 def _emit_canonical(layout: Layout, reduced: Reductions, goals: Goals | None) -> str:
-    """Return the C function `emit_canonical(rows)`. In a liveness program, symmetry can be switched off at run time."""
+    """Return the C function `canonical(rows)`. In a liveness program, symmetry can be switched off at run time."""
     if not reduced.symmetry:
         return _emit_without_symmetry(layout, "canonical")
     if goals is None:
