@@ -22,7 +22,7 @@ MOVED_MODULES = {
     "commands.lean_theory": "api.lean_export",
     "commands.listed_steps": "cli.sampled_steps",
     "commands.one_instance": "api.exporting",
-    "commands.options.checking": "cli.options.verification",
+    "commands.options.checking": "cli.options.checking",
     "commands.options.declared": "cli.options.builder",
     "commands.options.texts": "cli.options.specs",
     "commands.options.trying": "cli.options.fault_injection",

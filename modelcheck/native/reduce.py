@@ -120,7 +120,7 @@ def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> Iterator
 
 
 def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
-    """Return the C function `emit_needed_by(p, rows, bits)`, which adds the live messages to process `p` to `bits`.
+    """Return the C function `needed_by(p, rows, bits)`, which adds the live messages to process `p` to `bits`.
 
     `bits` has the layout of `rows`, and `p` is an index over the processes of all types.
     """

@@ -15,7 +15,7 @@ from oneleader.spec.environment import may_be_down
 
 
 def emit_rebase(layout: Layout, epochs: tuple[Epoch, ...], *, optional: bool) -> str:
-    """Return the C function `emit_rebase(rows)`.
+    """Return the C function `rebase(rows)`.
 
     If it is `optional`, `model_rebasing` switches it on and off at run time.
     """

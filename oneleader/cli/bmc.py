@@ -14,7 +14,7 @@ from click.exceptions import Exit
 from oneleader.api.checking import select_properties
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_trace
 from oneleader.cli.formats import CHART
-from oneleader.cli.options.verification import BmcOptions
+from oneleader.cli.options.checking import BmcOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json

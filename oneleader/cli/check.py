@@ -27,7 +27,7 @@ from oneleader.cli.console import (
 from oneleader.cli.distribution import open_distribution
 from oneleader.cli.formats import CHART
 from oneleader.cli.memory import parse_memory
-from oneleader.cli.options.verification import CheckOptions
+from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.analysis.reductions import (

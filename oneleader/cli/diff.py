@@ -11,7 +11,7 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_report
-from oneleader.cli.options.verification import DiffOptions
+from oneleader.cli.options.comparing import DiffOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit

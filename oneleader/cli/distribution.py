@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from oneleader.cli.console import fail
-from oneleader.cli.options.verification import CheckOptions
+from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.progress import progress_line
 from oneleader.modelcheck.base.memory import is_in_memory
 from oneleader.modelcheck.base.ray_cluster import LOCAL, ClusterError, connect_to_cluster, is_address, list_machines

@@ -9,7 +9,7 @@ from threading import Thread
 
 from oneleader.cli.atomic_write import encode_like, write_whole
 from oneleader.cli.console import exit_on_error, fail, resolve_spec, write
-from oneleader.cli.options.verification import ExploreOptions
+from oneleader.cli.options.traces import ExploreOptions
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source

@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.api.exporting import build_model
 from oneleader.cli.console import exit_on_error, fail, read, write
 from oneleader.cli.formats import GRAPHS
-from oneleader.cli.options.verification import GraphOptions
+from oneleader.cli.options.traces import GraphOptions
 from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_state_graph
 
 

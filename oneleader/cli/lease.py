@@ -15,7 +15,7 @@ from click.exceptions import Exit
 from oneleader.api.results import ignore
 from oneleader.cli.console import fail, handle_output_errors, make_remark_printer, show_trace
 from oneleader.cli.formats import CHART
-from oneleader.cli.options.verification import LeaseOptions
+from oneleader.cli.options.checking import LeaseOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.search.verdict import BAD_INPUT

@@ -18,23 +18,23 @@ from typing import Any
 import click
 
 from oneleader import __version__, format_install_command
-from oneleader.cli.options import fault_injection, fences, nodes, reporting, specs, verification
+from oneleader.cli.options import checking, comparing, fault_injection, fences, nodes, proving, reporting, specs, traces
 from oneleader.cli.options.builder import build_command
 from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
 
 COMMANDS: Mapping[str, type] = {
-    "check": verification.CheckOptions,
-    "prove": verification.ProveOptions,
-    "recheck": verification.RecheckOptions,
-    "bmc": verification.BmcOptions,
-    "mutate": verification.MutateOptions,
-    "diff": verification.DiffOptions,
-    "refines": verification.RefinesOptions,
-    "upgrade": verification.UpgradeOptions,
-    "replay": verification.ReplayOptions,
-    "explore": verification.ExploreOptions,
-    "graph": verification.GraphOptions,
+    "check": checking.CheckOptions,
+    "prove": proving.ProveOptions,
+    "recheck": proving.RecheckOptions,
+    "bmc": checking.BmcOptions,
+    "mutate": checking.MutateOptions,
+    "diff": comparing.DiffOptions,
+    "refines": proving.RefinesOptions,
+    "upgrade": comparing.UpgradeOptions,
+    "replay": traces.ReplayOptions,
+    "explore": traces.ExploreOptions,
+    "graph": traces.GraphOptions,
     "report": reporting.ReportOptions,
     "demo": nodes.DemoOptions,
     "generate": nodes.GenerateOptions,
@@ -43,7 +43,7 @@ COMMANDS: Mapping[str, type] = {
     "simulate": nodes.SimulateOptions,
     "validate-trace": nodes.ValidateTraceOptions,
     "compare": nodes.CompareOptions,
-    "lease": verification.LeaseOptions,
+    "lease": checking.LeaseOptions,
     "try": fault_injection.TryOptions,
     "fence": fences.FenceOptions,
     "tune": nodes.TuneOptions,

@@ -12,7 +12,7 @@ from click.exceptions import Exit
 from oneleader.api.checking import select_checks, select_properties
 from oneleader.cli.console import exit_on_error, fail, find_abstract_spec, handle_output_errors, read, show_report
 from oneleader.cli.distribution import count_cluster_cores
-from oneleader.cli.options.verification import MutateOptions
+from oneleader.cli.options.checking import MutateOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit

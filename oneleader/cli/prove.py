@@ -26,7 +26,7 @@ from oneleader.cli.console import (
     write,
 )
 from oneleader.cli.formats import CHART
-from oneleader.cli.options.verification import ProveOptions
+from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import checkpoint_command, refuse_inside
 from oneleader.modelcheck.proof.parallel import use_cluster
 from oneleader.modelcheck.proof.verdict_json import VIOLATED

@@ -6,7 +6,7 @@ from click.exceptions import Exit
 
 from oneleader.api.rechecking import recheck
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, print_json, print_note, read
-from oneleader.cli.options.verification import RecheckOptions
+from oneleader.cli.options.proving import RecheckOptions
 from oneleader.cli.resume import checkpoint_command, refuse_inside
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError, read_manifest
 

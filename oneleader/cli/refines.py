@@ -8,7 +8,7 @@ import sys
 from click.exceptions import Exit
 
 from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors, read, show_report
-from oneleader.cli.options.verification import RefinesOptions
+from oneleader.cli.options.proving import RefinesOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.proof.encode.setting import UnprovableError

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from oneleader.cli.console import exit_on_error, fail, read, show_trace
 from oneleader.cli.formats import CHART
-from oneleader.cli.options.verification import ReplayOptions
+from oneleader.cli.options.traces import ReplayOptions
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.replay.run import ReplayError, is_about_the_future, replay
 from oneleader.modelcheck.replay.trace_file import read_trace

@@ -13,7 +13,7 @@ from typing import TypeVar
 from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_report, write
-from oneleader.cli.options.verification import UpgradeOptions
+from oneleader.cli.options.comparing import UpgradeOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit

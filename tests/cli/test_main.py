@@ -14,7 +14,7 @@ import pytest
 
 from oneleader.cli.check import REDUCTIONS
 from oneleader.cli.main import COMMANDS, app, main
-from oneleader.cli.options import verification
+from oneleader.cli.options import checking
 from oneleader.modelcheck.search.engines import EngineKind
 from oneleader.spec.builtin import list_builtin_specs
 from tests.paths import PYTHONPATH
@@ -68,8 +68,8 @@ def test_help_examples_parse(command: str) -> None:
 
 
 def test_cli_choices_cover_all_engines_and_reductions() -> None:
-    assert set(verification.ENGINES) == {engine.value for engine in EngineKind}
-    assert set(verification.REDUCTIONS) == set(REDUCTIONS)
+    assert set(checking.ENGINES) == {engine.value for engine in EngineKind}
+    assert set(checking.REDUCTIONS) == set(REDUCTIONS)
 
 
 def test_builtin_specs_are_listed_shown_and_copied(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from threading import Timer
 import pytest
 
 from oneleader.cli import prove
-from oneleader.cli.options.verification import ProveOptions
+from oneleader.cli.options.proving import ProveOptions
 from oneleader.modelcheck.proof.solvers import open_z3_pool, z3_answers
 from oneleader.modelcheck.search import checks
 

@@ -1,16 +1,15 @@
-"""The options of the commands that search for violations, prove their absence and display the results."""
+"""The options of the commands that search for violations."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
-from oneleader.cli.formats import CHART, GRAPHS, TRACES
+from oneleader.cli.formats import CHART
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
     PROGRESS,
-    Begin,
     Faults,
     Format,
     Jobs,
@@ -22,10 +21,8 @@ from oneleader.cli.options.shared import (
     SavedTrace,
     Spec,
     Timed,
-    complete_specs,
     declared_checks,
     json_option,
-    spec_argument,
 )
 
 ENGINES = ("auto", "native", "python")
@@ -217,183 +214,6 @@ class BmcOptions:
 
 
 @dataclass(frozen=True)
-class ProveOptions:
-    """Prove safety and recovery for any number of nodes.
-
-    Recovery means that a quorum can always elect a leader. The command infers an inductive invariant, so the proof has
-    no bound on terms, steps or messages. It also tries to prove the spec's `recovers` properties. The exit status
-    depends only on safety: 0 proved, 1 violated, 2 bad input, 3 unknown.
-
-    Examples:
-      oneleader prove raft --out certificate
-      oneleader prove my.elect --sizes 3,any --invariant my.invariant
-      oneleader prove my.elect --clauses my.invariant
-    """
-
-    spec: Spec
-    more_specs: MoreSpecs = ()
-    sizes: Annotated[
-        str,
-        Option(
-            "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.", metavar="SIZES"
-        ),
-    ] = "3,4,5,any"
-    out: Annotated[
-        Path | None,
-        Option(
-            "Write a proof certificate to this directory. An older certificate there is replaced.",
-            metavar="DIR",
-            shown="none",
-        ),
-    ] = None
-    search: Annotated[
-        bool,
-        Option(
-            "Search for an inductive invariant. With --no-search, the spec's own clauses must be inductive.",
-            ("--search/--no-search",),
-        ),
-    ] = True
-    fresh: Annotated[bool, Option("Search from scratch instead of reusing a previous or built-in invariant.")] = False
-    network: Network = None
-    faults: Faults = None
-    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 10.0
-    search_seconds: Annotated[
-        float,
-        Option(
-            "Limit the total time of the searches for an invariant and a counterexample.",
-            ("--search-time",),
-            metavar="SECONDS",
-        ),
-    ] = 600.0
-    on: On = None
-    resume: Resume = None
-    as_json: Annotated[bool, json_option("proof")] = False
-    clauses: Annotated[
-        Path | None,
-        Option("Add the `invariant` declarations in this file to the spec.", metavar="FILE", shown="none"),
-    ] = None
-    invariant: Annotated[
-        Path | None,
-        Option("Write the inferred invariant to this file, in the spec language.", metavar="FILE", shown="not written"),
-    ] = None
-    keep_cnf: Annotated[bool, Option("Also store the refuted SAT formulas in the certificate, in DIMACS format.")] = (
-        False
-    )
-    verbose: Annotated[
-        bool, Option("Also print the inferred invariant and the formula of each property.", ("--verbose", "-v"))
-    ] = False
-    quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
-
-
-@dataclass(frozen=True)
-class RecheckOptions:
-    """Verify a proof certificate with a second solver.
-
-    The command rebuilds the proof obligations from the stored spec, and proves them with cvc5, which the `recheck`
-    extra installs. Exit status: 0 the certificate holds, 1 it does not hold, 2 bad input, 3 not confirmed.
-
-    Examples:
-      oneleader recheck certificate raft
-    """
-
-    folder: Annotated[Path, Argument("A certificate directory that `prove --out` wrote.", "DIR")]
-    spec: Annotated[Path | None, spec_argument("Also verify that the certificate is about this spec.", "any spec")] = (
-        None
-    )
-    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 30.0
-    with_proofs: Annotated[
-        Path | None, Option("Write cvc5's own proofs to this new directory.", metavar="DIR", shown="none")
-    ] = None
-    resume: Resume = None
-    as_json: Annotated[bool, json_option("recheck")] = False
-
-
-@dataclass(frozen=True)
-class ReplayOptions:
-    """Replay a saved counterexample.
-
-    Each step is checked against the spec. A run that the spec does not allow is rejected with exit status 2.
-
-    Examples:
-      oneleader check vote_forgotten --trace two_leaders.json
-      oneleader replay vote_forgotten two_leaders.json --format mermaid
-    """
-
-    spec: Spec
-    trace: Annotated[Path, Argument("A counterexample that `check --trace` saved.", "TRACE")]
-    format: Annotated[str, Option("Print the run in this format.", choices=TRACES)] = CHART
-
-
-@dataclass(frozen=True)
-class ExploreOptions:
-    """Step through a spec and its counterexamples in the browser.
-
-    Examples:
-      oneleader explore vote_forgotten
-      oneleader explore my.elect two_leaders.json
-      oneleader explore vote_forgotten --save two_leaders.html
-    """
-
-    spec: Spec
-    traces: Annotated[
-        tuple[Path, ...],
-        Argument("A counterexample that `check --trace` saved, or traces that nodes recorded.", "TRACE...", "none"),
-    ] = ()
-    within: Annotated[
-        str | None,
-        Option(
-            "Explore these sizes and bounds, for example '5 nodes, term <= 2'.",
-            metavar="BOUNDS",
-            shown="the spec's first check",
-        ),
-    ] = None
-    save: Annotated[
-        Path | None,
-        Option("Write the run as a self-contained HTML page, and exit.", metavar="FILE.html", shown="start a server"),
-    ] = None
-    port: Annotated[
-        int | None,
-        Option("Listen on this port of the loopback interface.", metavar="PORT", shown="8127, or a free port"),
-    ] = None
-    browser: Annotated[
-        bool,
-        Option("Open the page in a browser. With --no-browser, only print its address.", ("--browser/--no-browser",)),
-    ] = True
-
-
-@dataclass(frozen=True)
-class GraphOptions:
-    """Write the state graph of a small model.
-
-    Examples:
-      oneleader graph ring --within '2 nodes' --to svg --out ring.svg
-    """
-
-    spec: Spec
-    within: Annotated[
-        str | None,
-        Option(
-            "Use these sizes and bounds, for example '2 nodes, term <= 2'.",
-            metavar="BOUNDS",
-            shown="the spec's first check",
-        ),
-    ] = None
-    to: Annotated[str, Option("Write the graph in this format.", choices=GRAPHS)] = "dot"
-    out: Annotated[Path | None, Option("Write the graph to this file.", metavar="FILE", shown="standard output")] = None
-    limit: Annotated[int, Option("Reject a model that has more than this many states.", metavar="N")] = 2000
-
-
-Observe = Annotated[
-    tuple[str, ...],
-    Option(
-        "Also compare this variable (repeatable). `all` selects every variable that both specs have.",
-        metavar="NAME",
-        shown="messages and leadership only",
-    ),
-]
-
-
-@dataclass(frozen=True)
 class MutateOptions:
     """Mutation-test the properties of a spec.
 
@@ -502,132 +322,4 @@ class LeaseOptions:
     ] = False
     resume: Resume = None
     as_json: Annotated[bool, json_option("lease")] = False
-    progress: Annotated[bool | None, PROGRESS] = None
-
-
-@dataclass(frozen=True)
-class DiffOptions:
-    """Find a run that only one of two specs allows.
-
-    The command compares the messages, the leaders and their fencing tokens. Exit status: 0 no difference within the
-    bounds, 1 they differ, 2 they cannot be compared, 3 unknown.
-
-    Examples:
-      oneleader diff raft.elect my.elect
-      oneleader diff raft.elect my.elect --within '3 nodes, term <= 1' --observe all
-    """
-
-    old: Annotated[Path, replace(spec_argument("The first spec."), metavar="OLD")]
-    new: Annotated[Path, replace(spec_argument("The second spec. It must have the same process types."), metavar="NEW")]
-    within: Annotated[
-        str | None,
-        Option(
-            "Use these sizes and bounds, for example '3 nodes, term <= 2'.", metavar="BOUNDS", shown="NEW's first check"
-        ),
-    ] = None
-    observe: Observe = ()
-    network: Network = None
-    faults: Faults = None
-    seconds: Annotated[
-        float | None, Option("Limit the time of each search.", ("--time",), metavar="SECONDS", shown="no limit")
-    ] = None
-    resume: Resume = None
-    as_json: Annotated[bool, json_option("diff")] = False
-    progress: Annotated[bool | None, PROGRESS] = None
-
-
-@dataclass(frozen=True)
-class RefinesOptions:
-    """Prove that a spec refines a more abstract spec.
-
-    Each step of the spec must be a step of the abstract spec, or leave the abstract state unchanged. The safety
-    properties that are proved for the abstract spec then hold for both. Exit status: 0 proved, 1 violated, 2 bad input,
-    3 unknown.
-
-    Examples:
-      oneleader refines production_members
-      oneleader refines my.elect --core core.elect --sizes 3,7
-    """
-
-    spec: Spec
-    core: Annotated[
-        Path | None,
-        Option(
-            "Use this abstract spec.",
-            metavar="SPEC",
-            shown="the one in the spec's `refines` declaration",
-            complete=complete_specs,
-        ),
-    ] = None
-    sizes: Annotated[
-        str, Option("Prove refinement for these numbers of processes of each type, from 1 to 15.", metavar="SIZES")
-    ] = "3,4,5"
-    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 60.0
-    resume: Resume = None
-    as_json: Annotated[bool, json_option("refines")] = False
-    progress: Annotated[bool | None, PROGRESS] = None
-
-
-@dataclass(frozen=True)
-class UpgradeOptions:
-    """Check a rolling upgrade from one spec to another.
-
-    The command model-checks a cluster in which each node runs either spec. If the upgrade is unsafe, it shows a
-    counterexample, and checks whether an upgrade with downtime is safe. Exit status: 0 safe within the bounds, 1
-    unsafe, 2 bad input or incompatible specs, 3 unknown.
-
-    Examples:
-      oneleader upgrade raft production
-      oneleader upgrade deployed.elect my.elect --within '3 nodes, term <= 1' --no-back
-    """
-
-    old: Annotated[Path, replace(spec_argument("The spec that the nodes run now."), metavar="OLD")]
-    new: Annotated[Path, replace(spec_argument("The spec to upgrade to."), metavar="NEW")]
-    back: Annotated[bool, Option("Also check the rollback.", ("--back/--no-back",))] = True
-    prove: Annotated[bool, Option("Also prove the safety of the upgrade for any number of nodes.")] = False
-    stop: Annotated[
-        bool, Option("Check only an upgrade with downtime, in which all nodes stop before any of them starts again.")
-    ] = False
-    begin: Begin = ()
-    within: Annotated[
-        str | None,
-        Option(
-            "Use these sizes and bounds, for example '3 nodes, term <= 2'.", metavar="BOUNDS", shown="NEW's first check"
-        ),
-    ] = None
-    network: Annotated[
-        str | None,
-        Option(
-            "Use these network faults, for example 'loss, reordering'.",
-            metavar="LIST",
-            shown="only those that both specs declare",
-        ),
-    ] = None
-    faults: Annotated[
-        str | None,
-        Option(
-            "Use these faults, for example 'crash up to 2'.", metavar="LIST", shown="only those that both specs declare"
-        ),
-    ] = None
-    seconds: Annotated[
-        float | None, Option("Limit the time of each search.", ("--time",), metavar="SECONDS", shown="no limit")
-    ] = None
-    save: Annotated[
-        Path | None,
-        Option(
-            "Write the mixed-version cluster as a spec, for `prove` or `explore`.",
-            metavar="FILE.elect",
-            shown="not written",
-        ),
-    ] = None
-    trace: Annotated[
-        Path | None,
-        Option(
-            "Save the counterexample to this file, and the mixed-version spec next to it, for `replay`.",
-            metavar="FILE",
-            shown="not saved",
-        ),
-    ] = None
-    resume: Resume = None
-    as_json: Annotated[bool, json_option("upgrade")] = False
     progress: Annotated[bool | None, PROGRESS] = None

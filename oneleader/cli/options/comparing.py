@@ -1,0 +1,123 @@
+"""The options of the commands that compare two specs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Annotated
+
+from oneleader.cli.options.builder import Option
+from oneleader.cli.options.shared import (
+    PROGRESS,
+    Begin,
+    Faults,
+    Network,
+    Resume,
+    json_option,
+    spec_argument,
+)
+
+Observe = Annotated[
+    tuple[str, ...],
+    Option(
+        "Also compare this variable (repeatable). `all` selects every variable that both specs have.",
+        metavar="NAME",
+        shown="messages and leadership only",
+    ),
+]
+
+
+@dataclass(frozen=True)
+class DiffOptions:
+    """Find a run that only one of two specs allows.
+
+    The command compares the messages, the leaders and their fencing tokens. Exit status: 0 no difference within the
+    bounds, 1 they differ, 2 they cannot be compared, 3 unknown.
+
+    Examples:
+      oneleader diff raft.elect my.elect
+      oneleader diff raft.elect my.elect --within '3 nodes, term <= 1' --observe all
+    """
+
+    old: Annotated[Path, replace(spec_argument("The first spec."), metavar="OLD")]
+    new: Annotated[Path, replace(spec_argument("The second spec. It must have the same process types."), metavar="NEW")]
+    within: Annotated[
+        str | None,
+        Option(
+            "Use these sizes and bounds, for example '3 nodes, term <= 2'.", metavar="BOUNDS", shown="NEW's first check"
+        ),
+    ] = None
+    observe: Observe = ()
+    network: Network = None
+    faults: Faults = None
+    seconds: Annotated[
+        float | None, Option("Limit the time of each search.", ("--time",), metavar="SECONDS", shown="no limit")
+    ] = None
+    resume: Resume = None
+    as_json: Annotated[bool, json_option("diff")] = False
+    progress: Annotated[bool | None, PROGRESS] = None
+
+
+@dataclass(frozen=True)
+class UpgradeOptions:
+    """Check a rolling upgrade from one spec to another.
+
+    The command model-checks a cluster in which each node runs either spec. If the upgrade is unsafe, it shows a
+    counterexample, and checks whether an upgrade with downtime is safe. Exit status: 0 safe within the bounds, 1
+    unsafe, 2 bad input or incompatible specs, 3 unknown.
+
+    Examples:
+      oneleader upgrade raft production
+      oneleader upgrade deployed.elect my.elect --within '3 nodes, term <= 1' --no-back
+    """
+
+    old: Annotated[Path, replace(spec_argument("The spec that the nodes run now."), metavar="OLD")]
+    new: Annotated[Path, replace(spec_argument("The spec to upgrade to."), metavar="NEW")]
+    back: Annotated[bool, Option("Also check the rollback.", ("--back/--no-back",))] = True
+    prove: Annotated[bool, Option("Also prove the safety of the upgrade for any number of nodes.")] = False
+    stop: Annotated[
+        bool, Option("Check only an upgrade with downtime, in which all nodes stop before any of them starts again.")
+    ] = False
+    begin: Begin = ()
+    within: Annotated[
+        str | None,
+        Option(
+            "Use these sizes and bounds, for example '3 nodes, term <= 2'.", metavar="BOUNDS", shown="NEW's first check"
+        ),
+    ] = None
+    network: Annotated[
+        str | None,
+        Option(
+            "Use these network faults, for example 'loss, reordering'.",
+            metavar="LIST",
+            shown="only those that both specs declare",
+        ),
+    ] = None
+    faults: Annotated[
+        str | None,
+        Option(
+            "Use these faults, for example 'crash up to 2'.", metavar="LIST", shown="only those that both specs declare"
+        ),
+    ] = None
+    seconds: Annotated[
+        float | None, Option("Limit the time of each search.", ("--time",), metavar="SECONDS", shown="no limit")
+    ] = None
+    save: Annotated[
+        Path | None,
+        Option(
+            "Write the mixed-version cluster as a spec, for `prove` or `explore`.",
+            metavar="FILE.elect",
+            shown="not written",
+        ),
+    ] = None
+    trace: Annotated[
+        Path | None,
+        Option(
+            "Save the counterexample to this file, and the mixed-version spec next to it, for `replay`.",
+            metavar="FILE",
+            shown="not saved",
+        ),
+    ] = None
+    resume: Resume = None
+    as_json: Annotated[bool, json_option("upgrade")] = False
+    progress: Annotated[bool | None, PROGRESS] = None

@@ -1,0 +1,145 @@
+"""The options of the commands that find and verify proofs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+from oneleader.cli.options.builder import Argument, Option
+from oneleader.cli.options.shared import (
+    PROGRESS,
+    Faults,
+    MoreSpecs,
+    Network,
+    On,
+    Resume,
+    Spec,
+    complete_specs,
+    json_option,
+    spec_argument,
+)
+
+
+@dataclass(frozen=True)
+class ProveOptions:
+    """Prove safety and recovery for any number of nodes.
+
+    Recovery means that a quorum can always elect a leader. The command infers an inductive invariant, so the proof has
+    no bound on terms, steps or messages. It also tries to prove the spec's `recovers` properties. The exit status
+    depends only on safety: 0 proved, 1 violated, 2 bad input, 3 unknown.
+
+    Examples:
+      oneleader prove raft --out certificate
+      oneleader prove my.elect --sizes 3,any --invariant my.invariant
+      oneleader prove my.elect --clauses my.invariant
+    """
+
+    spec: Spec
+    more_specs: MoreSpecs = ()
+    sizes: Annotated[
+        str,
+        Option(
+            "Prove the spec for these cluster sizes: numbers from 1 to 15, and `any` for every size.", metavar="SIZES"
+        ),
+    ] = "3,4,5,any"
+    out: Annotated[
+        Path | None,
+        Option(
+            "Write a proof certificate to this directory. An older certificate there is replaced.",
+            metavar="DIR",
+            shown="none",
+        ),
+    ] = None
+    search: Annotated[
+        bool,
+        Option(
+            "Search for an inductive invariant. With --no-search, the spec's own clauses must be inductive.",
+            ("--search/--no-search",),
+        ),
+    ] = True
+    fresh: Annotated[bool, Option("Search from scratch instead of reusing a previous or built-in invariant.")] = False
+    network: Network = None
+    faults: Faults = None
+    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 10.0
+    search_seconds: Annotated[
+        float,
+        Option(
+            "Limit the total time of the searches for an invariant and a counterexample.",
+            ("--search-time",),
+            metavar="SECONDS",
+        ),
+    ] = 600.0
+    on: On = None
+    resume: Resume = None
+    as_json: Annotated[bool, json_option("proof")] = False
+    clauses: Annotated[
+        Path | None,
+        Option("Add the `invariant` declarations in this file to the spec.", metavar="FILE", shown="none"),
+    ] = None
+    invariant: Annotated[
+        Path | None,
+        Option("Write the inferred invariant to this file, in the spec language.", metavar="FILE", shown="not written"),
+    ] = None
+    keep_cnf: Annotated[bool, Option("Also store the refuted SAT formulas in the certificate, in DIMACS format.")] = (
+        False
+    )
+    verbose: Annotated[
+        bool, Option("Also print the inferred invariant and the formula of each property.", ("--verbose", "-v"))
+    ] = False
+    quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
+
+
+@dataclass(frozen=True)
+class RecheckOptions:
+    """Verify a proof certificate with a second solver.
+
+    The command rebuilds the proof obligations from the stored spec, and proves them with cvc5, which the `recheck`
+    extra installs. Exit status: 0 the certificate holds, 1 it does not hold, 2 bad input, 3 not confirmed.
+
+    Examples:
+      oneleader recheck certificate raft
+    """
+
+    folder: Annotated[Path, Argument("A certificate directory that `prove --out` wrote.", "DIR")]
+    spec: Annotated[Path | None, spec_argument("Also verify that the certificate is about this spec.", "any spec")] = (
+        None
+    )
+    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 30.0
+    with_proofs: Annotated[
+        Path | None, Option("Write cvc5's own proofs to this new directory.", metavar="DIR", shown="none")
+    ] = None
+    resume: Resume = None
+    as_json: Annotated[bool, json_option("recheck")] = False
+
+
+@dataclass(frozen=True)
+class RefinesOptions:
+    """Prove that a spec refines a more abstract spec.
+
+    Each step of the spec must be a step of the abstract spec, or leave the abstract state unchanged. The safety
+    properties that are proved for the abstract spec then hold for both. Exit status: 0 proved, 1 violated, 2 bad input,
+    3 unknown.
+
+    Examples:
+      oneleader refines production_members
+      oneleader refines my.elect --core core.elect --sizes 3,7
+    """
+
+    spec: Spec
+    core: Annotated[
+        Path | None,
+        Option(
+            "Use this abstract spec.",
+            metavar="SPEC",
+            shown="the one in the spec's `refines` declaration",
+            complete=complete_specs,
+        ),
+    ] = None
+    sizes: Annotated[
+        str, Option("Prove refinement for these numbers of processes of each type, from 1 to 15.", metavar="SIZES")
+    ] = "3,4,5"
+    seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 60.0
+    resume: Resume = None
+    as_json: Annotated[bool, json_option("refines")] = False
+    progress: Annotated[bool | None, PROGRESS] = None

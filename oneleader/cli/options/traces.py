@@ -1,0 +1,88 @@
+"""The options of the commands that display counterexamples and state graphs."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated
+
+from oneleader.cli.formats import CHART, GRAPHS, TRACES
+from oneleader.cli.options.builder import Argument, Option
+from oneleader.cli.options.shared import (
+    Spec,
+)
+
+
+@dataclass(frozen=True)
+class ReplayOptions:
+    """Replay a saved counterexample.
+
+    Each step is checked against the spec. A run that the spec does not allow is rejected with exit status 2.
+
+    Examples:
+      oneleader check vote_forgotten --trace two_leaders.json
+      oneleader replay vote_forgotten two_leaders.json --format mermaid
+    """
+
+    spec: Spec
+    trace: Annotated[Path, Argument("A counterexample that `check --trace` saved.", "TRACE")]
+    format: Annotated[str, Option("Print the run in this format.", choices=TRACES)] = CHART
+
+
+@dataclass(frozen=True)
+class ExploreOptions:
+    """Step through a spec and its counterexamples in the browser.
+
+    Examples:
+      oneleader explore vote_forgotten
+      oneleader explore my.elect two_leaders.json
+      oneleader explore vote_forgotten --save two_leaders.html
+    """
+
+    spec: Spec
+    traces: Annotated[
+        tuple[Path, ...],
+        Argument("A counterexample that `check --trace` saved, or traces that nodes recorded.", "TRACE...", "none"),
+    ] = ()
+    within: Annotated[
+        str | None,
+        Option(
+            "Explore these sizes and bounds, for example '5 nodes, term <= 2'.",
+            metavar="BOUNDS",
+            shown="the spec's first check",
+        ),
+    ] = None
+    save: Annotated[
+        Path | None,
+        Option("Write the run as a self-contained HTML page, and exit.", metavar="FILE.html", shown="start a server"),
+    ] = None
+    port: Annotated[
+        int | None,
+        Option("Listen on this port of the loopback interface.", metavar="PORT", shown="8127, or a free port"),
+    ] = None
+    browser: Annotated[
+        bool,
+        Option("Open the page in a browser. With --no-browser, only print its address.", ("--browser/--no-browser",)),
+    ] = True
+
+
+@dataclass(frozen=True)
+class GraphOptions:
+    """Write the state graph of a small model.
+
+    Examples:
+      oneleader graph ring --within '2 nodes' --to svg --out ring.svg
+    """
+
+    spec: Spec
+    within: Annotated[
+        str | None,
+        Option(
+            "Use these sizes and bounds, for example '2 nodes, term <= 2'.",
+            metavar="BOUNDS",
+            shown="the spec's first check",
+        ),
+    ] = None
+    to: Annotated[str, Option("Write the graph in this format.", choices=GRAPHS)] = "dot"
+    out: Annotated[Path | None, Option("Write the graph to this file.", metavar="FILE", shown="standard output")] = None
+    limit: Annotated[int, Option("Reject a model that has more than this many states.", metavar="N")] = 2000
