@@ -8,8 +8,8 @@ from dataclasses import replace
 from oneleader.modelcheck.diff.result import DivergentRun
 from oneleader.modelcheck.diff.trace_inclusion import build_initial_event
 from oneleader.modelcheck.semantics.properties import iter_leaders
-from oneleader.modelcheck.traces.describe import describe_sends
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import describe_sends
 from oneleader.modelcheck.traces.trace import Explanation, Trace
 
 

@@ -16,8 +16,8 @@ from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import process_state
-from oneleader.modelcheck.traces.describe import describe_step
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.types import Value
 
 MAX_STATES = 1_500

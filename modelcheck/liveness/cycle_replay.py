@@ -23,7 +23,7 @@ from oneleader.modelcheck.liveness.phases import WRONG, Phase
 from oneleader.modelcheck.native.labels import Action, ActionKind, action_of, without_arguments
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors, process_state
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.fairness import Fairness, Strength
 from oneleader.spec.protocol import Bound
 

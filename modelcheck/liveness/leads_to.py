@@ -98,7 +98,7 @@ from oneleader.modelcheck.semantics.evaluate import build_property_scope, evalua
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.semantics.renaming import begin_alike
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.environment import may_be_down
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength

@@ -51,7 +51,7 @@ from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import Property

@@ -12,8 +12,8 @@ from oneleader.modelcheck.mutations.classify import (
     UnclassifiedMutant,
 )
 from oneleader.modelcheck.mutations.survey import Survey
-from oneleader.modelcheck.traces.describe import wrap_list
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.wrapping import wrap_list
 
 LINE_COLUMNS = 100
 

@@ -13,9 +13,10 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.handlers import EventEffect
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
 from oneleader.modelcheck.semantics.reference import crash_process
-from oneleader.modelcheck.traces.describe import describe_sends, describe_step, wrap_list
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import describe_sends, describe_step
 from oneleader.modelcheck.traces.trace import Explanation, Trace
+from oneleader.modelcheck.traces.wrapping import wrap_list
 from oneleader.spec.show import show_value
 
 LINE_COLUMNS = 96

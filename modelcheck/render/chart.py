@@ -17,10 +17,9 @@ from oneleader.modelcheck.traces.describe import (
     Tone,
     TraceDescription,
     describe_trace,
-    wrap_list,
-    wrap_text,
 )
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
 
 MIN_TEXT_COLUMNS = 40
 """The minimum width of the description column. If less is available, the lifelines are omitted."""

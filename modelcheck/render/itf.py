@@ -14,7 +14,7 @@ import json
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.types import (
     BoolType,

@@ -18,7 +18,8 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
-from oneleader.modelcheck.traces.describe import describe_packet, describe_step, format_title
+from oneleader.modelcheck.traces.describe import format_title
+from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.protocol import Clocks
 from oneleader.spec.show import show_duration, show_value

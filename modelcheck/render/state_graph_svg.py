@@ -8,7 +8,7 @@ from statistics import fmean
 
 from oneleader.modelcheck.render.state_graph import StateGraph
 from oneleader.modelcheck.render.xml_text import escape
-from oneleader.modelcheck.traces.describe import wrap_text
+from oneleader.modelcheck.traces.wrapping import wrap_text
 
 # All lengths in pixels.
 MARGIN_PIXELS = 30

@@ -15,10 +15,9 @@ from oneleader.modelcheck.traces.describe import (
     Tone,
     TraceDescription,
     describe_trace,
-    wrap_list,
-    wrap_text,
 )
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
 
 # All lengths in pixels.
 CHARACTER_PIXELS = 7.3

@@ -10,9 +10,9 @@ from oneleader.modelcheck.semantics.handlers import UNREACHABLE_REACHED
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, CheckedProperty, is_hit_in_state, list_checked_properties
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.modelcheck.traces.describe import describe_packet, describe_step
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import describe_packet, describe_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.protocol import LIVENESS_KINDS
 

@@ -10,11 +10,12 @@ import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, TypeVar, assert_never
+from typing import Any, TypeVar, assert_never
 
 import msgspec
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
+from oneleader.modelcheck.replay.trace_format import File, PacketPart, ProcessPart, RestPart, StatePart, StepPart
 from oneleader.modelcheck.replay.trace_writer import (
     BOUNDED_RESPONSE_VERSION,
     FORMAT,
@@ -96,113 +97,6 @@ class SavedTrace:
     """A warning if the trace was recorded for another version of the spec. The trace is still judged by its steps."""
 
 
-# Reading -------------------------------------------------------------------------------------------------------------
-
-
-class _Strict(msgspec.Struct, forbid_unknown_fields=True):
-    pass
-
-
-class _SpecPart(_Strict):
-    name: str
-    sha256: str
-
-
-class _NetworkPart(_Strict):
-    loss: bool
-    duplication: bool
-    reordering: bool
-
-
-class _FaultPart(_Strict):
-    fault: str
-    up_to: int | None
-    of: str | None = None
-
-
-class _ShowsPart(_Strict):
-    result: str
-    property: str
-    text: str
-    clauses: list[str]
-
-
-class _PacketPart(_Strict):
-    message: str
-    sender: str = msgspec.field(name="from")
-    receiver: str = msgspec.field(name="to")
-    arguments: dict[str, Any] = msgspec.field()
-
-
-class _LinkPart(_Strict):
-    sender: str = msgspec.field(name="from")
-    receiver: str = msgspec.field(name="to")
-    queue: list[_PacketPart] = msgspec.field()
-
-
-class _ProcessPart(_Strict):
-    up: bool
-    values: dict[str, Any]
-    armed: list[str]
-
-
-class _SpentPart(_Strict):
-    fault: str
-    times: int
-
-
-class _LedPart(_Strict):
-    process: str
-    token: int
-
-
-class _StatePart(_Strict):
-    processes: dict[str, _ProcessPart]
-    messages: list[_PacketPart]
-    links: list[_LinkPart]
-    cut_off: list[str]
-    spent: list[_SpentPart]
-    led: list[_LedPart]
-
-
-class _StepPart(_Strict):
-    kind: str
-    process: str | None
-    name: str
-    arguments: list[Any]
-    message: _PacketPart | None
-    cut_off: list[str]
-    description: str
-    sent: list[_PacketPart]
-    failure: str | None
-    state: _StatePart | None
-
-
-class _RestPart(_Strict):
-    after: Annotated[int, msgspec.Meta(ge=0)]
-    heard: list[str]
-
-
-class _File(_Strict):
-    format: str
-    version: int
-    protocol: str
-    spec: _SpecPart
-    sizes: dict[str, int]
-    bounds: dict[str, int]
-    channel: Annotated[int, msgspec.Meta(ge=1)]
-    network: _NetworkPart
-    faults: list[_FaultPart]
-    fairness: str | None
-    loop_from: Annotated[int, msgspec.Meta(ge=0)] | None
-    shows: _ShowsPart | None
-    start: _StatePart
-    steps: list[_StepPart]
-    timed: str | None = None
-    at_rest: _RestPart | None = None
-    calm_after: Annotated[int, msgspec.Meta(ge=0)] | None = None
-
-
 def read_trace(text: str, protocol: Protocol) -> SavedTrace:
     """Parse the contents of a trace file for `protocol`, without replaying the steps.
 
@@ -210,7 +104,7 @@ def read_trace(text: str, protocol: Protocol) -> SavedTrace:
         TraceError: The text is not a valid trace file, or refers to something that the protocol does not have.
     """
     try:
-        file = msgspec.json.decode(text, type=_File)
+        file = msgspec.json.decode(text, type=File)
     except (msgspec.DecodeError, RecursionError) as error:
         if re.search(rf'"{FORMAT}"\s*:', text.partition("\n")[0]):
             raise TraceError("this trace was recorded by a node; use `oneleader validate-trace` for it") from None
@@ -235,7 +129,7 @@ def read_trace(text: str, protocol: Protocol) -> SavedTrace:
         raise TraceError(f"{error}\n{warning}") from None
 
 
-def _parse_trace(file: _File, protocol: Protocol) -> SavedTrace:
+def _parse_trace(file: File, protocol: Protocol) -> SavedTrace:
     if find_founder_variables(protocol):  # The start state determines the initial members.
         model = _build_model(file, protocol)
         start = _parse_at("start", _PartReader(model).state, file.start)
@@ -316,7 +210,7 @@ def _get_entries(mapping: Mapping[str, Part], names: Sequence[str], label: str) 
     return [mapping[name] for name in names]
 
 
-def _build_model(file: _File, protocol: Protocol) -> Model:
+def _build_model(file: File, protocol: Protocol) -> Model:
     kinds = [kind.name for kind in protocol.kinds]
     if set(file.sizes) != set(kinds) or not all(1 <= size <= MAX_SIZE for size in file.sizes.values()):
         raise TraceError(f"`sizes` must give a number from 1 to {MAX_SIZE} for each of: {', '.join(kinds)}")
@@ -343,7 +237,7 @@ def _build_model(file: _File, protocol: Protocol) -> Model:
     return Model(timed, sizes, limits, network, faults, file.channel)
 
 
-def _build_stays_model(file: _File, rest: _RestPart, protocol: Protocol) -> Model:
+def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
     """Build the model for a counterexample to `stays`, with the property's timing and network assumptions."""
     from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
 
@@ -361,7 +255,7 @@ def _build_stays_model(file: _File, rest: _RestPart, protocol: Protocol) -> Mode
     )
 
 
-def _build_bounded_response_model(file: _File, protocol: Protocol) -> Model:
+def _build_bounded_response_model(file: File, protocol: Protocol) -> Model:
     """Build the model for a counterexample to `recovers ... within`, with the property's timing assumptions."""
     from oneleader.modelcheck.liveness.bounded_response_model import build_timed_protocol
 
@@ -383,7 +277,7 @@ def _build_bounded_response_model(file: _File, protocol: Protocol) -> Model:
     return replace(base_model, protocol=timed)
 
 
-def _parse_fairness(file: _File, protocol: Protocol) -> Fairness | None:
+def _parse_fairness(file: File, protocol: Protocol) -> Fairness | None:
     """Parse the trace's fairness assumption, reusing the spec's own if it matches so as to keep its source location."""
     if file.fairness is None:
         return None
@@ -395,7 +289,7 @@ def _parse_fairness(file: _File, protocol: Protocol) -> Fairness | None:
         raise TraceError(f"`fairness`: {error}") from None
 
 
-def _parse_timing(file: _File, protocol: Protocol) -> Timing | None:
+def _parse_timing(file: File, protocol: Protocol) -> Timing | None:
     if protocol.timing is None or file.timed is None:
         if (protocol.timing is None) is not (file.timed is None):
             raise TraceError("`timed` must be present if and only if the spec is timed")
@@ -408,7 +302,7 @@ def _parse_timing(file: _File, protocol: Protocol) -> Timing | None:
         raise TraceError(f"`timed`: {error}") from None
 
 
-def _parse_faults(file: _File, protocol: Protocol) -> tuple[Fault, ...]:
+def _parse_faults(file: File, protocol: Protocol) -> tuple[Fault, ...]:
     """Parse the trace's faults, accepting only lists that a spec could declare."""
     kinds, known = [kind.name for kind in protocol.kinds], {kind.value: kind for kind in FaultKind}
     for part in file.faults:
@@ -442,7 +336,7 @@ class _PartReader:
         self.model = model
         self.names = {str(name): name for names in model.names for name in names}
 
-    def step(self, part: _StepPart) -> SavedStep:
+    def step(self, part: StepPart) -> SavedStep:
         kind = next((kind for kind in StepKind if kind.value == part.kind), None)
         if kind is None:
             raise TraceError(f"unknown step kind `{part.kind}`")
@@ -470,7 +364,7 @@ class _PartReader:
         state = None if part.state is None else self.state(part.state)
         return SavedStep(step, state, part.failure, tuple(self.packet(packet) for packet in part.sent))
 
-    def state(self, part: _StatePart) -> State:
+    def state(self, part: StatePart) -> State:
         processes = iter(zip(self.names, _get_entries(part.processes, [*self.names], "`processes`"), strict=True))
         counted = [fault.kind.value for fault in self.model.bounded_faults]
         if [spent.fault for spent in part.spent] != counted:
@@ -488,7 +382,7 @@ class _PartReader:
             frozenset((self.leader(led.process).number, led.token) for led in part.led),
         )
 
-    def process(self, name: str, part: _ProcessPart) -> ProcessState:
+    def process(self, name: str, part: ProcessPart) -> ProcessState:
         kind = self.model.protocol.kind(self.names[name].kind)
         given = _get_entries(part.values, [variable.name for variable in kind.variables], f"{name}: `values`")
         timers = [timer.name for timer in kind.timers]
@@ -503,7 +397,7 @@ class _PartReader:
         )
         return ProcessState(tuple(values), tuple(timer in part.armed for timer in timers), part.up)
 
-    def packet(self, part: _PacketPart) -> Packet:
+    def packet(self, part: PacketPart) -> Packet:
         message = next((m for m in self.model.protocol.messages if m.name == part.message), None)
         if message is None:
             raise TraceError(f"the spec has no message `{part.message}`")

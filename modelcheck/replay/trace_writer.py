@@ -17,7 +17,7 @@ from oneleader.modelcheck.semantics.model import (
     StepKind,
     Successor,
 )
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import (
     Fault,

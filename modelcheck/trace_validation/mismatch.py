@@ -23,8 +23,8 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     parse_packet,
     parse_state,
 )
-from oneleader.modelcheck.traces.describe import describe_sends, describe_step
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import describe_sends, describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.types import MapType
 

@@ -21,7 +21,7 @@ from oneleader.modelcheck.trace_validation.causal_order import (
 from oneleader.modelcheck.trace_validation.mismatch import Refusal, explain_rejection
 from oneleader.modelcheck.trace_validation.missing_steps import gather_unsent, make_up, needs_unrecorded_step
 from oneleader.modelcheck.trace_validation.trace_file import Traces
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.protocol import Protocol
 
 

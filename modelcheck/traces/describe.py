@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from enum import Enum
-from textwrap import wrap
 
 from oneleader.modelcheck.semantics.model import (
     Model,
@@ -14,7 +12,6 @@ from oneleader.modelcheck.semantics.model import (
     Packet,
     ProcessState,
     State,
-    Step,
     StepKind,
     Successor,
     link_order,
@@ -25,12 +22,18 @@ from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.modelcheck.traces.explain import explain_witness
 from oneleader.modelcheck.traces.state_diff import describe_changes
+from oneleader.modelcheck.traces.step_text import (
+    describe_elapsed_time,
+    describe_packet,
+    describe_sends,
+    describe_sides,
+    describe_step,
+)
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import environment
 from oneleader.spec.clocks import hidden_variables
-from oneleader.spec.environment import ProcessStep, find_step
-from oneleader.spec.protocol import OnInput, ProcessKind, PropertyKind
-from oneleader.spec.show import show, show_duration, show_value
+from oneleader.spec.protocol import ProcessKind, PropertyKind
+from oneleader.spec.show import show, show_value
 from oneleader.spec.types import MapType
 
 
@@ -176,7 +179,7 @@ def describe_trace(trace: Trace) -> TraceDescription:
         elif number in (len(trace.steps), trace.loop, trace.calm) or trace.steps[number].step.kind is not StepKind.TICK:
             # Consecutive ticks form one scene, which is split where the loop or the fault-free suffix begins.
             tick_scene = describe_trace_step(trace, number, state, successor)
-            scenes.append(replace(tick_scene, title=_describe_elapsed_time(model, ticks), ticks=ticks))
+            scenes.append(replace(tick_scene, title=describe_elapsed_time(model, ticks), ticks=ticks))
             ticks = 0
         state = successor.state or state
     return TraceDescription(
@@ -191,15 +194,6 @@ def format_title(model: Model) -> str:
         for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)
     )
     return f"{model.protocol.name}, {', '.join(sizes)}"
-
-
-def _describe_elapsed_time(model: Model, ticks: int) -> str:
-    """Describe how much time passes in `ticks` steps."""
-    clocks = model.protocol.clocks
-    assert clocks is not None
-    steps = "" if ticks == 1 else f" ({ticks} steps)"
-    duration = show_duration(ticks * clocks.timing.tick)
-    return f"{duration} pass{'es' if duration.startswith('1 ') else ''}{steps}"
 
 
 # Scenes --------------------------------------------------------------------------------------------------------------
@@ -289,7 +283,7 @@ def _describe_environment(model: Model, state: State) -> Iterator[str]:
         if leader is not None and get_leader_token(model, state, Name(leader.kind, number)) != token:
             yield f"{Name(leader.kind, number)} led earlier with token {token}"
     if state.sides:
-        yield f"partition: {' | '.join(_describe_sides(model, state.sides))}"
+        yield f"partition: {' | '.join(describe_sides(model, state.sides))}"
 
 
 def _mark_down(process: ProcessState) -> ProcessState:
@@ -372,125 +366,6 @@ def _find_sending_step(trace: Trace, number: int, packet: Packet | None) -> int 
             if packet in packets and min(sum(ticks[index:]), clocks.delay) == age
         ]
     return candidates[0] if len(candidates) == 1 and sent[candidates[0]].count(packet) == 1 else None
-
-
-# Words ---------------------------------------------------------------------------------------------------------------
-
-
-def describe_packet(model: Model, packet: Packet) -> str:
-    """Format a message in the syntax of a spec, such as `request_vote(2)`."""
-    message = model.protocol.message(packet.message)
-    parameters, parts = message.parameters, message.parts or (None,) * len(message.parameters)
-    clocks = model.protocol.clocks
-    if clocks is not None and clocks.delay is not None:
-        parameters = parameters[:-1]  # The last parameter is the message's age, which is not part of the payload.
-    fields = zip(parameters, packet.arguments, parts, strict=False)
-    arguments = (
-        text
-        for _, text in merge_compound_values(
-            (name, value_type, value, part) for (name, value_type), value, part in fields
-        )
-    )
-    return f"{packet.message}({', '.join(arguments)})"
-
-
-def describe_step(model: Model, step: Step) -> str:
-    """Return a short description of a step and the process that takes it."""
-    chosen = f", choosing {' and '.join(map(str, step.chosen))}" if step.chosen else ""
-    return _describe_action(model, step) + chosen
-
-
-def _describe_action(model: Model, step: Step) -> str:
-    process, definition = step.process, find_step(step.kind.value)
-    if isinstance(definition, ProcessStep):
-        return f"{process} {definition.words}"
-    match step.kind:
-        case StepKind.DELIVER if step.packet is not None:
-            return f"{process} receives {describe_packet(model, step.packet)} from {step.packet.sender}"
-        case StepKind.DELIVER_AND_KEEP if step.packet is not None:
-            return f"{process} receives a duplicate of {describe_packet(model, step.packet)} from {step.packet.sender}"
-        case StepKind.LOSE if step.packet is not None:
-            packet = step.packet
-            return f"{describe_packet(model, packet)} from {packet.sender} to {packet.receiver} is lost"
-        case StepKind.INPUT if process is not None:
-            return f"{process}: input {step.name}({_format_input_arguments(model, step)})"
-        case StepKind.TIMEOUT | StepKind.ACTION:
-            return f"{process}: {step.kind.value} {step.name}"
-        case StepKind.PARTITION:
-            return f"partition: {' | '.join(_describe_sides(model, step.sides))}"
-        case StepKind.HEAL:
-            return "the partition heals"
-        case StepKind.TICK:
-            return _describe_elapsed_time(model, 1)
-        case _:
-            raise ValueError(f"a step that lacks its message or its process, or is not known: {step}")
-
-
-MAX_NAMED_PROCESSES = 3
-"""If a side of a partition has more processes than this, the larger side is abbreviated to "the others"."""
-
-
-def _describe_sides(model: Model, sides: tuple[tuple[bool, ...], ...]) -> tuple[str, str]:
-    parts: dict[bool, list[Name]] = {False: [], True: []}
-    for names, cut in zip(model.names, sides, strict=True):
-        for name, side in zip(names, cut, strict=True):
-            parts[side].append(name)
-    first, second = ("{" + ", ".join(map(str, part)) + "}" for part in parts.values())
-    if max(map(len, parts.values())) > MAX_NAMED_PROCESSES:
-        return (first, "the others") if len(parts[True]) >= len(parts[False]) else ("the others", second)
-    return first, second
-
-
-HELD_TOGETHER = re.compile(r" (=|==|!=|<|<=|>|>=|->|in|not in) |(?<=\w): (?=\w+[,}])| (?=(dis)?armed\b)")
-
-
-def wrap_text(text: str, room: int, indent: str = "") -> list[str]:
-    """Wrap text to `room` columns, indenting continuation lines and keeping operators with their operands."""
-    protected = HELD_TOGETHER.sub(lambda match: match[0].replace(" ", "\0"), text)
-    return [
-        line.replace("\0", " ")
-        for line in wrap(protected, room, subsequent_indent=indent, break_on_hyphens=False, break_long_words=True)
-    ]
-
-
-def wrap_list(parts: Sequence[str], room: int) -> Iterator[str]:
-    """Yield lines of comma-separated parts, breaking inside a part only if it does not fit on a line."""
-    line = ""
-    for number, part in enumerate(parts):
-        text = part + ("," if number < len(parts) - 1 else "")
-        if line and len(line) + 1 + len(text) > room:
-            yield line
-            line = ""
-        line = f"{line} {text}" if line else text
-        if len(line) > room:
-            *full, line = wrap_text(line, room, "  ")
-            yield from full
-    if line:
-        yield line
-
-
-def _format_input_arguments(model: Model, step: Step) -> str:
-    for handler in model.protocol.handlers:
-        if isinstance(handler.event, OnInput) and handler.event.name == step.name:
-            types = [parameter.type for parameter in handler.event.parameters]
-            return ", ".join(show_value(value, value_type) for value, value_type in zip(step.given, types, strict=True))
-    raise ValueError(f"no handler takes the input {step.name}")
-
-
-def describe_sends(model: Model, sent: tuple[Packet, ...]) -> Iterator[str]:
-    """Describe the sent messages and their receivers. A message to all other processes of a type is a broadcast."""
-    receivers_by_message: dict[tuple[str, str], list[Name]] = {}
-    for packet in sent:
-        receivers_by_message.setdefault((describe_packet(model, packet), packet.receiver.kind), []).append(
-            packet.receiver
-        )
-    for (message, kind), receivers in receivers_by_message.items():
-        sender = sent[0].sender
-        others = [name for name in model.names[model.kind_index[kind]] if name != sender]
-        if len(receivers) > 1 and receivers == others:
-            yield f"broadcasts {message}"
-        else:
-            yield f"sends {message} to {', '.join(map(str, receivers))}"
 
 
 # The end -------------------------------------------------------------------------------------------------------------

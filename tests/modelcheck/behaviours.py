@@ -9,8 +9,8 @@ from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.modelcheck.traces.describe import describe_step
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.protocol import Bound, Property, Protocol
 from oneleader.spec.source import Source

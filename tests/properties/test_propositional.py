@@ -17,14 +17,10 @@ from oneleader.modelcheck.proof.encode.claims import (
     list_well_formedness_claims,
     make_history_claim,
 )
+from oneleader.modelcheck.proof.encode.instantiation import collect_ground_numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms
 from oneleader.modelcheck.proof.encode.obligations import render_assertion, render_function_declaration
-from oneleader.modelcheck.proof.encode.propositional import (
-    CnfBuilder,
-    collect_ground_numbers,
-    instantiate_numbers,
-    unfold_step_and_quorums,
-)
+from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, unfold_step_and_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, render_preamble
 from oneleader.spec.protocol import PropertyKind

@@ -7,18 +7,12 @@ from dataclasses import replace
 from itertools import product
 
 from oneleader.modelcheck.proof.encode.expressions import expand_finite_quantifiers
+from oneleader.modelcheck.proof.encode.instantiation import Numbers, collect_ground_numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, conjunction, subterms, unfold_definitions
 from oneleader.modelcheck.proof.encode.matching import instantiate_quantifiers
 from oneleader.modelcheck.proof.encode.numbers import is_product
 from oneleader.modelcheck.proof.encode.obligations import Obligation, negate_goals
-from oneleader.modelcheck.proof.encode.propositional import (
-    Clause,
-    CnfBuilder,
-    Numbers,
-    collect_ground_numbers,
-    define_exact_quorums,
-    instantiate_numbers,
-)
+from oneleader.modelcheck.proof.encode.propositional import Clause, CnfBuilder, define_exact_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 

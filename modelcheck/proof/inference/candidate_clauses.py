@@ -12,6 +12,7 @@ from itertools import permutations, product
 
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, quantify_with_expansion
+from oneleader.modelcheck.proof.encode.instantiation import Numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import (
     NUMBER,
     POSITION,
@@ -25,14 +26,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     subterms,
     unfold_definitions,
 )
-from oneleader.modelcheck.proof.encode.propositional import (
-    TRUE_LITERAL,
-    Clause,
-    CnfBuilder,
-    Numbers,
-    define_exact_quorums,
-    instantiate_numbers,
-)
+from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL, Clause, CnfBuilder, define_exact_quorums
 from oneleader.modelcheck.proof.encode.propositional import define_abstract_quorums as intersecting
 from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable
 from oneleader.modelcheck.proof.encode.units import SymbolDefinition

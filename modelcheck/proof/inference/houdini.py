@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, Clai
 from oneleader.modelcheck.proof.encode.claims import list_constant_claims as given_claims
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
 from oneleader.modelcheck.proof.encode.initial import initial_view
+from oneleader.modelcheck.proof.encode.instantiation import Numbers, collect_ground_numbers
 from oneleader.modelcheck.proof.encode.logic import (
     NUMBER,
     NUMERIC,
@@ -29,7 +30,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     substitute,
 )
 from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_step_goals
-from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL, CnfBuilder, Numbers, collect_ground_numbers
+from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL, CnfBuilder
 from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Unit

@@ -17,13 +17,13 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state
 from oneleader.modelcheck.traces.describe import (
     StepDescription,
-    describe_packet,
     describe_trace,
     describe_trace_step,
     format_title,
     start_scene,
 )
 from oneleader.modelcheck.traces.explain import explain_conjuncts, explain_standard
+from oneleader.modelcheck.traces.step_text import describe_packet
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.protocol import LIVENESS_KINDS, ProcessKind, Property, PropertyKind, Read

@@ -14,7 +14,8 @@ from oneleader.modelcheck.semantics.properties import (
     list_checked_properties,
 )
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.modelcheck.traces.describe import describe_step, describe_trace_step
+from oneleader.modelcheck.traces.describe import describe_trace_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.tools.explorer.frames import message_id
 from oneleader.tools.explorer.schema import EnabledStep, Note

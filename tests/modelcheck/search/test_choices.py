@@ -11,7 +11,7 @@ from oneleader.modelcheck.search.checks import Options, build_models, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
-from oneleader.modelcheck.traces.describe import describe_step
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

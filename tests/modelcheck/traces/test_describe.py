@@ -1,8 +1,10 @@
 import pytest
 
 from oneleader.modelcheck.semantics.model import Step, StepKind
-from oneleader.modelcheck.traces.describe import StepDescription, Tone, describe_step, describe_trace, wrap_text
+from oneleader.modelcheck.traces.describe import StepDescription, Tone, describe_trace
+from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.modelcheck.traces.wrapping import wrap_text
 from tests.modelcheck.behaviours import SPLIT, forgetful_trace, locks_trace, model_of, run, split_trace
 
 HELLO = """protocol hello
