@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.solvers import UNDECIDED
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
-from oneleader.modelcheck.render.layout import count, format_section, format_table
+from oneleader.modelcheck.render.layout import count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
@@ -43,7 +43,7 @@ def describe_proof(
     is_violated = wrong is not None and wrong.is_real
     if verbose and not is_violated:
         yield from _describe_in_full(proof)
-    yield f"{proof.original.name} (spec {proof.original.source.sha256[:12]})"
+    yield format_heading(proof.original)
     if not is_violated:
         yield from format_table([row for part in proof.parts for row in _list_size_rows(part)])
     yield ""
@@ -216,11 +216,21 @@ def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
         return f"{name}: violated ({format_violation(wrong.reason)})"
     # A size counts as proved only if every property is proved for it.
     open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
-    proved = "; ".join(size.description for size in proof.sizes if size.size not in open_sizes)
-    unknown = "; ".join(size.description for size in proof.sizes if size.size in open_sizes)
+    proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
+    unknown = _join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
     if proof.proved:
         return f"{name}: proved for {proved}" + _describe_scope(proof)
     return f"{name}: unknown" + (f" for {unknown} (proved for {proved})" if proved else "")
+
+
+def _join_sizes(descriptions: Sequence[str]) -> str:
+    """Join sizes of one process type as in `3, 4 and any number of nodes`, and any others with semicolons."""
+    if len(descriptions) < 2 or any("," in description for description in descriptions):
+        return "; ".join(descriptions)
+    *leading, last = descriptions
+    if not all(description[0].isdigit() for description in leading):
+        return "; ".join(descriptions)
+    return f"{', '.join(description.split()[0] for description in leading)} and {last}"
 
 
 def _describe_scope(proof: Proof) -> str:

@@ -4,9 +4,20 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
+from pathlib import PurePath
+
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.render import sanitize_line
 
 COLUMNS = 100
 LABEL_COLUMNS = 14
+
+
+def format_heading(protocol: Protocol) -> str:
+    """Return the first line of a result. It names the file if the protocol has another name, as a copy does."""
+    file = PurePath(protocol.source.name)
+    origin = f"{sanitize_line(file.name)}, " if file.suffix == ".elect" and file.stem != protocol.name else ""
+    return f"{protocol.name} ({origin}spec {protocol.source.sha256[:12]})"
 
 
 def count(number: int, noun: str) -> str:

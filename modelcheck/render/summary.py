@@ -14,7 +14,7 @@ from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.liveness.recovers import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
-from oneleader.modelcheck.render.layout import COLUMNS, count, format_section, format_table, join_words
+from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table, join_words
 from oneleader.modelcheck.render.report import (
     describe_bounds,
     describe_coverage_gaps,
@@ -69,9 +69,11 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
     decisive = next(verdict for verdict in verdicts if verdict.answer is answer)
     blocked = _select_blocked_results(explorations)
     caveat = _describe_old_message_caveat(explorations)
-    reason = caveat if answer is Answer.HOLDS else format_violation(decisive.reason)
+    reason = caveat if answer is Answer.HOLDS else decisive.reason
+    if answer is Answer.VIOLATED:
+        reason = format_violation(reason)
     return [
-        f"{protocol.name} (spec {protocol.source.sha256[:12]})",
+        format_heading(protocol),
         *table,
         "",
         *format_section("Models", legend),

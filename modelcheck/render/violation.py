@@ -7,15 +7,17 @@ import re
 from oneleader.modelcheck.semantics.properties import FAILURE
 
 SAFETY_REASON = re.compile(r"(?P<sizes>[^:]+): (?P<name>\w+): violated(?P<steps> after \d+ steps?)?(?P<remark>; .*)?")
+LIVENESS_REASON = re.compile(r"(?P<sizes>\d[^:]*): (?P<name>\w+): (?P<explanation>.+)")
 
 
 def format_violation(reason: str) -> str:
-    """Reword the reason for a safety violation to follow the word "violated". Return any other reason unchanged.
+    """Reword the reason for a violation to follow the word "violated". Return any other reason unchanged.
 
     The reason itself keeps its wording, because JSON output and stored reports contain it.
     """
     match = SAFETY_REASON.fullmatch(reason)
     if match is None:
-        return reason
+        match = LIVENESS_REASON.fullmatch(reason)
+        return reason if match is None else f"{match['name']} fails with {match['sizes']}: {match['explanation']}"
     event = "a runtime error occurs" if match["name"] == FAILURE else f"{match['name']} fails"
     return f"{event}{match['steps'] or ''} with {match['sizes']}{match['remark'] or ''}"

@@ -199,7 +199,7 @@ def _explain_leader_holds_quorum(model: Model, state: State) -> Iterator[str]:
         if not holds_quorum(model, state, name):
             shown = show_value(find_supporters(model, state, name), leader.elected_by.type)
             yield f"{name} leads with token {token}"
-            yield f"its current supporters are {shown}: `{show(leader.elected_by)}`"
+            yield f"its `elected by` set, `{show(leader.elected_by)}`, is {shown}"
             yield f"`quorum({shown})` is false"
 
 

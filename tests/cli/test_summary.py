@@ -124,7 +124,7 @@ def test_check_suggests_fairness_if_the_spec_has_none(counter: Path) -> None:
     result = run_cli("check", counter)
     assert result.returncode == VIOLATED
     assert "Add one, such as `fairness: eventually calm, weak delivery, weak timeout`." in unwrap(result.stdout)
-    assert result.stdout.endswith("grows: a run never reaches the goal, and the spec has no fairness assumption)\n")
+    assert result.stdout.endswith("1 node: a run never reaches the goal, and the spec has no fairness assumption)\n")
 
 
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
@@ -177,3 +177,10 @@ def test_no_color_turns_colour_off(monkeypatch: pytest.MonkeyPatch) -> None:
     lines = ("safety  small  holds  unknown", "raft: violated (3 nodes)")
     output = print_to_terminal(monkeypatch, *lines, NO_COLOR="1")
     assert re.sub(r"\x1b\[[01]m", "", output).splitlines() == list(lines)  # bold is not a colour
+
+
+def test_heading_names_the_file_of_a_copied_spec(counter: Path) -> None:
+    copy = counter.with_name("edited.elect")
+    copy.write_text(COUNTER, encoding="utf-8")
+    assert run_cli("check", counter).stdout.startswith("counter (spec ")
+    assert run_cli("check", copy).stdout.startswith("counter (edited.elect, spec ")

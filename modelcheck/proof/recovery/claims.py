@@ -21,11 +21,14 @@ def describe_recovery(proved: Sequence[tuple[str, int | None]]) -> Iterator[str]
 
 
 def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:
-    """Name the proved goals in one line, grouped by their sizes, which may be fewer than those of the safety proof."""
+    """Summarize the proved goals by their sizes, which may be fewer than those of the safety proof."""
     claims_by_sizes: dict[str, list[str]] = {}
     for goal, sizes in _group_sizes_by_goal(proved).items():
         claims_by_sizes.setdefault(_format_sizes(sizes), []).append(ELECTION_CLAIMS.get(goal, goal))
-    return "; ".join(f"recovery for {sizes}: {', '.join(claims)}" for sizes, claims in claims_by_sizes.items())
+    return "; ".join(
+        f"recovery for {sizes}: {claims[0]}" if len(claims) == 1 else f"{len(claims)} recovery goals for {sizes}"
+        for sizes, claims in claims_by_sizes.items()
+    )
 
 
 def _group_sizes_by_goal(proved: Sequence[tuple[str, int | None]]) -> dict[str, list[int | None]]:

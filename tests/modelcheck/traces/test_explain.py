@@ -338,7 +338,7 @@ def test_quorum_violation_shows_electors() -> None:
     assert violation is not None
     assert violation.clauses == (
         "node1 leads with token 2",
-        "its current supporters are {node1}: `{n in node if n.term == term}`",
+        "its `elected by` set, `{n in node if n.term == term}`, is {node1}",
         "`quorum({node1})` is false",
     )
 
