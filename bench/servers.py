@@ -25,6 +25,8 @@ class Server:
     """A server process with a data directory. A restart uses the same port and the same data."""
 
     needs: str
+    user: str | None = None
+    """The user to run as, if not the current one."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -38,7 +40,9 @@ class Server:
 
     def start(self) -> None:
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+            self.process = subprocess.Popen(
+                self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL, user=self.user
+            )
         deadline = time.monotonic() + STARTUP_TIMEOUT_SECONDS
         while not self.ready():
             if self.process.poll() is not None or time.monotonic() > deadline:

@@ -22,6 +22,7 @@ EXTRAS = {
     "metrics": "prometheus-client>=0.20",
     "uvloop": "uvloop>=0.19",
     **dict.fromkeys(("etcd", "kubernetes", "consul"), "httpx>=0.27"),
+    "postgresql": "psycopg[binary]>=3.2.4",
     "zookeeper": "kazoo>=2.11,<3",
 }
 """The optional dependencies of a node, by extra."""

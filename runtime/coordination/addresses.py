@@ -8,10 +8,11 @@ import ssl
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Self
 
 from oneleader.runtime.coordination.service import LockService, UnavailableError
 from oneleader.runtime.coordination.tls import context_for
-from oneleader.runtime.coordination.urls import CoordinationUrlError, parse_lock_url
+from oneleader.runtime.coordination.urls import CoordinationUrlError, LockUrl, parse_lock_url
 from oneleader.runtime.text_file import TextDecodeError, read_text
 from oneleader.runtime.transport.addresses import is_loopback, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
@@ -20,7 +21,7 @@ __all__ = ["CoordinationUrlError", "service_at"]
 
 
 @dataclass(frozen=True)
-class _ClientSettings:
+class ClientSettings:
     """Everything that a back end needs to create its client."""
 
     hosts: tuple[str, ...]
@@ -33,6 +34,31 @@ class _ClientSettings:
     options: Mapping[str, str]
     database: int
     password: str | None = field(repr=False)
+    parsed_url: LockUrl
+
+    @classmethod
+    def from_url(cls, url: LockUrl, client: str, timeout: float, tls: TlsFiles | None, insecure: bool) -> Self:
+        """Combine a parsed URL with the settings that `service_at` describes."""
+        encrypted = tls is not None or url.scheme == "rediss"
+        return cls(
+            url.hosts, url.key, client, timeout, tls, encrypted, insecure, url.options, url.database, url.password, url
+        )
+
+    def directory(self) -> Path:
+        """Return the directory of a `file://` URL."""
+        if self.tls is not None:
+            raise CoordinationUrlError("file:// makes no connection; remove the TLS settings")
+        return Path("/", self.parsed_url.path)
+
+    def libpq_url(self) -> str:
+        """Return the URL to pass to libpq. TLS files turn on full verification of the server."""
+        options = dict(self.options)
+        if self.tls is not None:
+            files = {"sslrootcert": self.tls.authority, "sslcert": self.tls.certificate, "sslkey": self.tls.key}
+            if repeated := [name for name in ("sslmode", *files) if name in options]:
+                raise CoordinationUrlError(f"both ?{repeated[0]}= and [tls] configure TLS; remove one of them")
+            options |= {"sslmode": "verify-full", **{name: str(path) for name, path in files.items() if path}}
+        return replace(self.parsed_url, options=options).format_for_libpq()
 
     def is_local(self) -> bool:
         """Return whether all hosts are local, so that nothing sent leaves this machine."""
@@ -111,11 +137,7 @@ def service_at(
     """
     try:
         url = parse_lock_url(text, lock)
-        encrypted = tls is not None or url.scheme == "rediss"
-        settings = _ClientSettings(
-            url.hosts, url.key, client, timeout, tls, encrypted, insecure, url.options, url.database, url.password
-        )
-        return MAKERS[url.scheme](settings)
+        return MAKERS[url.scheme](ClientSettings.from_url(url, client, timeout, tls, insecure))
     except TlsFilesError:
         raise
     except ValueError as problem:
@@ -160,7 +182,7 @@ def _secret_reader(option: str, file: Path, *, is_token: bool) -> Callable[[], s
     return read_later
 
 
-def _create_hosted(settings: _ClientSettings) -> LockService:
+def _create_hosted(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.hosted import HostedLock
 
     nodes = [parse_address(host) for host in settings.hosts]
@@ -172,14 +194,14 @@ def _create_hosted(settings: _ClientSettings) -> LockService:
     return HostedLock(nodes, settings.key, timeout=settings.timeout, tls=tls)
 
 
-def _create_etcd(settings: _ClientSettings) -> LockService:
+def _create_etcd(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.etcd import EtcdLock
 
     urls = [replace(settings, hosts=(host,)).url() for host in settings.hosts]
     return EtcdLock(urls, settings.key, timeout=settings.timeout, tls=settings.context(), user=settings.user())
 
 
-def _create_zookeeper(settings: _ClientSettings) -> LockService:
+def _create_zookeeper(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.zookeeper import ZooKeeperLock
 
     user = settings.user()
@@ -193,7 +215,7 @@ def _create_zookeeper(settings: _ClientSettings) -> LockService:
     )
 
 
-def _create_kubernetes(settings: _ClientSettings) -> LockService:
+def _create_kubernetes(settings: ClientSettings) -> LockService:
     """Create a Kubernetes client.
 
     It always uses TLS, except on a local address, where `kubectl proxy` serves plain HTTP. In a pod, the service
@@ -219,7 +241,7 @@ def _create_kubernetes(settings: _ClientSettings) -> LockService:
     )
 
 
-def _create_consul(settings: _ClientSettings) -> LockService:
+def _create_consul(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.consul import ConsulLock
 
     delay = settings.seconds("lock-delay", 0.0)
@@ -233,7 +255,7 @@ def _create_consul(settings: _ClientSettings) -> LockService:
     )
 
 
-def _create_redis(settings: _ClientSettings) -> LockService:
+def _create_redis(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.redis import RedisLock
 
     server = parse_address(settings.host())
@@ -247,7 +269,20 @@ def _create_redis(settings: _ClientSettings) -> LockService:
     )
 
 
-MAKERS: Mapping[str, Callable[[_ClientSettings], LockService]] = {
+def _create_postgresql(settings: ClientSettings) -> LockService:
+    from oneleader.runtime.coordination.postgresql import PostgresLock
+
+    return PostgresLock(settings.libpq_url(), settings.key, timeout=settings.timeout)
+
+
+def _create_file(settings: ClientSettings) -> LockService:
+    from oneleader.runtime.coordination.file import FileRecord
+    from oneleader.runtime.coordination.records import RecordLock
+
+    return RecordLock(FileRecord(settings.directory(), settings.key, "lock"), timeout=settings.timeout)
+
+
+MAKERS: Mapping[str, Callable[[ClientSettings], LockService]] = {
     "hosted": _create_hosted,
     "etcd": _create_etcd,
     "zookeeper": _create_zookeeper,
@@ -255,4 +290,7 @@ MAKERS: Mapping[str, Callable[[_ClientSettings], LockService]] = {
     "consul": _create_consul,
     "redis": _create_redis,
     "rediss": _create_redis,
+    "postgresql": _create_postgresql,
+    "postgres": _create_postgresql,
+    "file": _create_file,
 }

@@ -206,26 +206,14 @@ class RedisLock:
             self._connection = None
 
     async def _connect(self) -> Connection:
-        connection = await connect(self._server, self._tls)
-        try:
-            if self._user is not None:
-                name, password = self._user() if callable(self._user) else self._user
-                await _log_in(connection, name, password)
-            if self._database:
-                await connection.ask("SELECT", self._database)
-        except BaseException:
-            connection.close()
-            raise
-        return connection
+        return await connect_to_database(self._server, self._tls, self._user, self._database)
 
     async def _connect_and_inspect(self) -> Connection:
         """Connect, and check the server's eviction and persistence settings."""
         connection = await self._connect()
         try:
-            info = dict(line.partition(":")[::2] for line in str(await connection.ask("INFO")).splitlines())
-            if info.get("maxmemory", "0") != "0" and info.get("maxmemory_policy", "").startswith("allkeys"):
-                raise UnavailableError(f"{self._server}: {EVICTS}")
-            self._since = 0 if await _is_durable(connection) else await _estimate_start_time(connection, info)
+            info = await read_info(connection, self._server)
+            self._since = 0 if await is_durable(connection) else await _estimate_start_time(connection, info)
         except BaseException:
             connection.close()
             raise
@@ -233,6 +221,34 @@ class RedisLock:
             self._warned = True
             log.warning(FORGETS, self._server)
         return connection
+
+
+async def connect_to_database(
+    server: Address,
+    tls: ssl.SSLContext | None,
+    user: tuple[str, str] | Callable[[], tuple[str, str]] | None,
+    database: int,
+) -> Connection:
+    """Connect, log in and select the database. Raise `UnavailableError` on failure."""
+    connection = await connect(server, tls)
+    try:
+        if user is not None:
+            name, password = user() if callable(user) else user
+            await _log_in(connection, name, password)
+        if database:
+            await connection.ask("SELECT", database)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+async def read_info(connection: Connection, server: Address) -> dict[str, str]:
+    """Return the fields of `INFO`. Raise `UnavailableError` if the server may evict any key."""
+    info = dict(line.partition(":")[::2] for line in str(await connection.ask("INFO")).splitlines())
+    if info.get("maxmemory", "0") != "0" and info.get("maxmemory_policy", "").startswith("allkeys"):
+        raise UnavailableError(f"{server}: {EVICTS}")
+    return info
 
 
 async def _log_in(connection: Connection, name: str, password: str) -> None:
@@ -244,7 +260,7 @@ async def _log_in(connection: Connection, name: str, password: str) -> None:
         raise
 
 
-async def _is_durable(connection: Connection) -> bool:
+async def is_durable(connection: Connection) -> bool:
     """Return whether the server syncs every write before it replies. Return False if it does not reveal that."""
     try:
         settings = await connection.ask("CONFIG", "GET", "*append*")

@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
-from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
+from urllib.parse import SplitResult, parse_qsl, quote, quote_plus, unquote, urlencode, urlsplit
 
 from oneleader.runtime.transport.addresses import AddressError, parse_address
 
@@ -40,10 +40,16 @@ SCHEMES: Mapping[str, Scheme] = {
     "consul": Scheme("consul://HOST[:PORT]", 8500, ("lock-delay", "token-file")),
     "redis": Scheme("redis://HOST[:PORT][/DATABASE]", 6379, ("db", *_LOGIN)),
     "rediss": Scheme("rediss://HOST[:PORT][/DATABASE]", 6379, ("db", *_LOGIN)),
+    "postgresql": Scheme("postgresql://[USER[:PASSWORD]@][HOST][:PORT][/DATABASE]", None, ()),
+    "postgres": Scheme("postgres://[USER[:PASSWORD]@][HOST][:PORT][/DATABASE]", None, ()),
+    "file": Scheme("file:///DIRECTORY", None, ()),
 }
+POSTGRESQL = ("postgresql", "postgres")
+_LIBPQ_SECRETS = ("sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key")
 _REDIS = ("redis", "rediss")
 _SET_LOCK = 'set lock = "NAME"'
 _DATABASE = re.compile(r"[0-9]{1,9}")
+_LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{1,5})?")
 _DNS_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 
 
@@ -53,7 +59,7 @@ class LockUrl:
 
     scheme: str
     hosts: tuple[str, ...]
-    """Each as `HOST:PORT`."""
+    """Each as `HOST:PORT`. For PostgreSQL, they are as written in the URL, and `file://` has none."""
     path: str
     """Without the slashes around it."""
     lock: str | None
@@ -82,9 +88,16 @@ class LockUrl:
         query = {**({} if self.lock is None else {"lock": self.lock}), **self.options}
         if with_password and self.password is not None:
             query["password"] = self.password
+        if not with_password:
+            query = {name: value for name, value in query.items() if name not in _LIBPQ_SECRETS}
         path = self.path if self.lock is None else quote(self.path)
         base = f"{self.scheme}://{','.join(self.hosts)}/{path}".removesuffix("/")
-        return f"{base}?{urlencode(query, safe='/')}" if query else base
+        escape = quote if self.scheme in POSTGRESQL else quote_plus
+        return f"{base}?{urlencode(query, safe='/', quote_via=escape)}" if query else base
+
+    def format_for_libpq(self) -> str:
+        """Return a PostgreSQL URL with its credentials and without the lock name."""
+        return replace(self, lock=None, path=quote(self.path)).format(with_password=True)
 
 
 def parse_lock_url(text: str, lock: str | None = None) -> LockUrl:
@@ -122,7 +135,7 @@ def redact(text: str) -> str:
         url = parse_lock_url(text)
     except CoordinationUrlError:
         return "(invalid URL)" if "@" in text else text.partition("?")[0]
-    return text if url.password is None else url.format()
+    return text if url.password is None and url.options.keys().isdisjoint(_LIBPQ_SECRETS) else url.format()
 
 
 def find_ambiguities(text: str) -> list[str]:
@@ -172,7 +185,10 @@ def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
     if parts.fragment:
         raise CoordinationUrlError("the URL cannot have a fragment; write `#` in a password as %23")
     credentials, at, hosts = parts.netloc.rpartition("@")
-    if not hosts:
+    if parts.scheme == "file":
+        if parts.netloc not in ("", "localhost") or not parts.path.startswith("/") or not parts.path.strip("/"):
+            raise CoordinationUrlError(f"expected the absolute path of a directory, with three slashes: {form}")
+    elif not hosts and parts.scheme not in POSTGRESQL:
         raise CoordinationUrlError(f"the URL has no host; expected {form}")
     options = _parse_options(parts)
     if "lock" in options and lock not in (None, options["lock"]):
@@ -188,14 +204,22 @@ def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
     password = options.pop("password", None) or None
     if password is not None and "password-file" in options:
         raise CoordinationUrlError("the URL has both a password and password-file; remove one of them")
+    if parts.scheme == "file":
+        return LockUrl(parts.scheme, (), path, lock, options)
+    if parts.scheme in POSTGRESQL:
+        if not all(_LIBPQ_HOST.fullmatch(host) for host in hosts.split(",")):
+            raise CoordinationUrlError(f"invalid host or port; expected {form}")
+        return LockUrl(parts.scheme, tuple(hosts.split(",")), path, lock, options, password)
     addresses = tuple(_add_port(host, parts.scheme, lock, path) for host in hosts.split(","))
     return LockUrl(parts.scheme, addresses, path, lock, options, password)
 
 
 def _parse_options(parts: SplitResult) -> dict[str, str]:
-    pairs = parse_qsl(parts.query, keep_blank_values=True, errors="strict")
+    is_libpq = parts.scheme in POSTGRESQL  # libpq checks the options itself, and does not read `+` as a space
+    query = parts.query.replace("+", "%2B") if is_libpq else parts.query
+    pairs = parse_qsl(query, keep_blank_values=True, errors="strict")
     options, known = dict(pairs), ("lock", *SCHEMES[parts.scheme].options)
-    if unknown := [name for name in options if name not in known]:
+    if unknown := [name for name in options if name not in known and not is_libpq]:
         # After ?password=, it may be the rest of a password with an unescaped `&`.
         name = "" if "password" in options else f" `{unknown[0]}`"
         raise CoordinationUrlError(f"unknown option{name}; {parts.scheme}:// accepts {', '.join(known)}")
@@ -206,7 +230,7 @@ def _parse_options(parts: SplitResult) -> dict[str, str]:
 
 def _reject_without_lock(scheme: str, path: str, has_credentials: bool, options: Mapping[str, str]) -> None:
     """Reject the features of an ordinary URL, whose path must not be mistaken for the name of a lock."""
-    if not path:
+    if not path or scheme in (*POSTGRESQL, "file"):
         raise CoordinationUrlError(f"the lock has no name; {_SET_LOCK}")
     if scheme == "rediss" or "db" in options:
         raise CoordinationUrlError(f"rediss:// and ?db= need a separate lock name; {_SET_LOCK}")
@@ -231,13 +255,17 @@ def _check_lock_and_path(scheme: str, lock: str, path: str, options: Mapping[str
             raise CoordinationUrlError(f"invalid database number {invalid[0]!r}; {expected}")
         if len(set(map(int, databases))) > 1:
             raise CoordinationUrlError("the path and ?db= name different databases; remove one of them")
-    elif path and (scheme != "zookeeper" or "@" in path):
+    elif scheme == "file":
+        if "\0" in path:
+            raise CoordinationUrlError(f"invalid directory {path!r}; {expected}")
+    elif path and (scheme not in ("zookeeper", *POSTGRESQL) or "@" in path):
         raise CoordinationUrlError(f"unexpected path /{path}; {expected}")
 
 
 def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> None:
     """Move the `USER:PASSWORD` before the host into `options`."""
-    if credentials and "user" not in SCHEMES[scheme].options:
+    is_libpq = scheme in POSTGRESQL
+    if credentials and "user" not in SCHEMES[scheme].options and not is_libpq:
         alternative = "?token-file=FILE" if "token-file" in SCHEMES[scheme].options else "a certificate in [tls]"
         raise CoordinationUrlError(f"{scheme}:// takes no user or password; use {alternative}")
     user, _, password = credentials.partition(":")
@@ -246,7 +274,7 @@ def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> 
             raise CoordinationUrlError(f"the {name} appears twice in the URL")
         if value:
             options[name] = unquote(value, errors="strict")
-    if user and not options.get("password") and "password-file" not in options:
+    if user and not options.get("password") and "password-file" not in options and not is_libpq:
         raise CoordinationUrlError("the URL has a user but no password; write USER:PASSWORD@HOST or :PASSWORD@HOST")
 
 

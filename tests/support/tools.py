@@ -65,7 +65,8 @@ FINDERS: dict[str, Callable[[], object]] = {
     "network-tools": _programs("ip", "nft", "nsenter", "ss", "tc", "unshare"),
     "old-sqlite": lambda: os.environ.get("ONELEADER_TEST_SQLITE"),
     "package-index": lambda: True,  # the test installs packages with pip, which reports a missing index itself
-    "postgresql": _programs("initdb", "pg_ctl", "psql"),
+    "pgbouncer": _programs("pgbouncer"),
+    "postgresql": _programs("initdb", "pg_ctl", "postgres", "psql"),
     "quoracle": lambda: find_spec("quoracle"),
     "ray": lambda: find_spec("ray"),
     "redis": RedisServer.installed,

@@ -12,15 +12,19 @@ from bench.servers import EtcdServer, FirstHostingGroup, RedisServer, Server
 from oneleader.runtime.coordination.hosted import HostedLock
 from oneleader.runtime.transport.addresses import Address
 from tests.runtime.coordination import worlds
+from tests.runtime.coordination.file_server import FileServer
 from tests.runtime.coordination.servers import SecureZooKeeperServer, started
 from tests.runtime.coordination.standin_consul import ConsulStandin
 from tests.runtime.coordination.standin_kubernetes import KubernetesStandin
 from tests.runtime.coordination.worlds import PATIENCE, World
+from tests.support.postgresql import PostgresServer, run_pgbouncer, run_postgresql
 
 SPEED = 10.0
 FIXTURE_TOOLS = {
     "etcd_server": "etcd",
     "own_etcd": "etcd",
+    "pgbouncer_server": "pgbouncer",
+    "postgresql_server": "postgresql",
     "redis_server": "redis",
     "own_redis": "redis",
     "zookeeper_server": "zookeeper",
@@ -64,6 +68,23 @@ def redis_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 @pytest.fixture(scope="session")
+def postgresql_server() -> Iterator[Server]:
+    with run_postgresql() as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def pgbouncer_server(postgresql_server: PostgresServer) -> Iterator[Server]:
+    with run_pgbouncer(postgresql_server) as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def file_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    yield from started(FileServer, tmp_path_factory.mktemp("files"))
+
+
+@pytest.fixture(scope="session")
 def kubernetes_standin() -> Iterator[KubernetesStandin]:
     standin = KubernetesStandin()
     yield standin
@@ -100,6 +121,9 @@ def hosting_group(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture(
     params=[
         *(pytest.param(name, marks=pytest.mark.external(name)) for name in ("etcd", "zookeeper", "redis")),
+        pytest.param("postgresql", marks=pytest.mark.external("postgresql")),
+        pytest.param("pgbouncer", marks=pytest.mark.external("postgresql", "pgbouncer")),
+        pytest.param("file_server", marks=pytest.mark.slow),
         "kubernetes",
         "consul",
         "hosted",
@@ -114,6 +138,11 @@ def world(request: pytest.FixtureRequest) -> World:
             return worlds.zookeeper(request.getfixturevalue("zookeeper_server"))
         case "redis":
             return worlds.redis(request.getfixturevalue("redis_server"))
+        case "postgresql" | "pgbouncer":
+            return worlds.postgresql(request.getfixturevalue(f"{request.param}_server"))
+        case "file_server":
+            server = request.getfixturevalue("file_server")
+            return World("file", server, server.create_lock, short=1, long=60)
         case "kubernetes":
             return worlds.kubernetes(request.getfixturevalue("kubernetes_standin"))
         case "hosted":

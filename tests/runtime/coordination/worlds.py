@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from bench.servers import Server
+from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.consul import ConsulLock
 from oneleader.runtime.coordination.etcd import EtcdLock
 from oneleader.runtime.coordination.hosted import HostedLock
@@ -103,6 +104,13 @@ def redis(server: Pausable) -> World:
         return RedisLock(Address("127.0.0.1", port), name, timeout=timeout)
 
     return World("redis", server, make, short=1, long=60)
+
+
+def postgresql(server: Pausable) -> World:
+    def make(port: int, name: str, timeout: float) -> LockService:
+        return service_at(f"postgresql://postgres@127.0.0.1:{port}/postgres", "test", timeout, None, lock=name)
+
+    return World("postgresql", server, make, short=1, long=60)
 
 
 def hosted(server: Pausable) -> World:

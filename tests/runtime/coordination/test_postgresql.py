@@ -1,0 +1,92 @@
+"""What is particular to the `postgresql://` back end. `test_contract.py` has the rest."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+
+import psycopg
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from oneleader.runtime.coordination.addresses import ClientSettings, CoordinationUrlError, service_at
+from oneleader.runtime.coordination.postgresql import CREATE_TABLE, PostgresLock
+from oneleader.runtime.coordination.postgresql_session import Session
+from oneleader.runtime.coordination.urls import parse_lock_url, redact
+from oneleader.runtime.transport.tls import TlsFiles
+from tests.runtime.coordination.worlds import closing, granted
+from tests.support.postgresql import PgBouncerServer, PostgresServer
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://",
+        "postgres://app@db/orders",
+        "postgresql:///my%20db?host=/var/run/postgresql",
+        "postgresql://%2Fvar%2Frun/orders",
+        "postgresql://app:a+b%40%2F@[::1]:5433,db2/orders?target_session_attrs=read-write",
+        "postgresql://db/orders?options=-c%20search_path%3Dlocks&password=a+b&sslpassword=c",
+    ],
+)
+def test_libpq_reads_the_same_settings_after_the_lock_name_is_added_and_removed(url: str) -> None:
+    parsed = parse_lock_url(parse_lock_url(url, "a b+c").format(with_password=True))
+    assert parsed.key == "a b+c"
+    assert conninfo_to_dict(parsed.format_for_libpq()) == conninfo_to_dict(url)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "postgresql://app:hunter2@db/orders?lock=a",
+        "postgresql://db/orders?lock=a&sslpassword=hunter2",
+    ],
+)
+def test_redact_hides_secrets(url: str) -> None:
+    assert "hunter2" not in redact(url)
+
+
+@pytest.mark.parametrize("url", ["postgresql://app:a/hunter2@db/orders", "postgresql://db?password=a&hunter2=b"])
+def test_error_does_not_quote_password(url: str) -> None:
+    with pytest.raises(CoordinationUrlError) as error:
+        service_at(url, "test", 1, None, lock="a")
+    assert "hunter2" not in str(error.value)
+
+
+def test_database_is_never_taken_for_the_lock_name() -> None:
+    with pytest.raises(CoordinationUrlError, match="no name"):
+        parse_lock_url("postgresql://db:5432/orders")
+
+
+def test_tls_files_turn_on_verification() -> None:
+    tls = TlsFiles(None, None, Path("/ca.pem"))
+    url = ClientSettings.from_url(parse_lock_url("postgresql://db", "a"), "test", 1, tls, False).libpq_url()
+    assert conninfo_to_dict(url) == {"host": "db", "sslmode": "verify-full", "sslrootcert": "/ca.pem"}
+
+
+async def test_concurrent_clients_create_the_table(postgresql_server: PostgresServer) -> None:
+    with psycopg.connect(postgresql_server.url) as connection:
+        connection.execute("CREATE SCHEMA fresh")
+    clients = [PostgresLock(f"{postgresql_server.url}?options=-csearch_path%3Dfresh", "a") for _ in range(6)]
+    async with closing(*clients):
+        grants = await asyncio.gather(*(client.acquire(60) for client in clients))
+    assert [grant.token for grant in grants if grant is not None] == [1]
+
+
+async def test_holder_gets_higher_token_after_its_lease_expired(postgresql_server: PostgresServer) -> None:
+    async with closing(client := PostgresLock(postgresql_server.url, "expiring")):
+        first = await granted(client, 0.01)
+        await asyncio.sleep(0.05)
+        assert await client.renew(first.token) is None
+        assert (await granted(client, 60)).token == first.token + 1
+
+
+async def test_only_direct_connections_listen(
+    postgresql_server: PostgresServer, pgbouncer_server: PgBouncerServer
+) -> None:
+    for server, listens in ((postgresql_server, True), (pgbouncer_server, False)):
+        session = Session(server.url, CREATE_TABLE)
+        try:
+            assert await session.listen("channel") is listens
+        finally:
+            session.disconnect()
