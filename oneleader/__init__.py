@@ -12,7 +12,16 @@ from typing import TYPE_CHECKING
 from oneleader.moved_modules import MovedModuleImporter
 
 if TYPE_CHECKING:
+    from oneleader.locks.claim_client import ClaimLostError as ClaimLostError
+    from oneleader.locks.claim_client import ClockSkewError as ClockSkewError
+    from oneleader.locks.jobs import Claim as Claim
+    from oneleader.locks.jobs import Once as Once
+    from oneleader.locks.lock import Lease as Lease
+    from oneleader.locks.lock import Lock as Lock
+    from oneleader.locks.lock import LockLostError as LockLostError
+    from oneleader.runtime.coordination.service import UnavailableError as UnavailableError
     from oneleader.runtime.node import Node as Node
+    from oneleader.runtime.transport.tls import TlsFiles as TlsFiles
 
 __version__ = "0.2.0"
 
@@ -20,7 +29,16 @@ IMPORT_TIME = time.time()
 """A source file that has changed since this time may differ from the code that is running."""
 
 _EXPORTS = {
+    "Claim": "oneleader.locks.jobs",
+    "ClaimLostError": "oneleader.locks.claim_client",
+    "ClockSkewError": "oneleader.locks.claim_client",
+    "Lease": "oneleader.locks.lock",
+    "Lock": "oneleader.locks.lock",
+    "LockLostError": "oneleader.locks.lock",
     "Node": "oneleader.runtime.node",
+    "Once": "oneleader.locks.jobs",
+    "TlsFiles": "oneleader.runtime.transport.tls",
+    "UnavailableError": "oneleader.runtime.coordination.service",
 }
 """The module that defines each exported name. Type checkers read the imports above, so list every name in both."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shutil
 import sys
 import tempfile
@@ -11,7 +12,7 @@ import tomllib
 from pathlib import Path
 
 from oneleader import runtime
-from oneleader.cli.console import exit_on_error, fail, read
+from oneleader.cli.console import exit_on_error, fail, name_flag, read
 from oneleader.cli.generate import emit
 from oneleader.cli.options.nodes import RunOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
@@ -24,6 +25,7 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 
 DEFAULT = "production"
 PACKAGE = "elector"
+URL_OPTIONS = ("name", "ttl", "once_per", "at_least_once", "insecure")
 BEGIN = (
     "import sys; sys.path.insert(0, sys.argv[1]); sys.argv = ['oneleader', *sys.argv[2:]]; "
     f"from {PACKAGE}.__main__ import run; sys.exit(run())"
@@ -33,7 +35,14 @@ BEGIN = (
 
 def run(request: RunOptions) -> None:
     """Replace this process with a node that runs a command while it leads, or serves its status as a sidecar."""
-    if not request.command and not _serves_http(request.config):
+    if re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", str(request.config)):
+        from oneleader.cli.run_url import run_url
+
+        run_url(request)
+    for name in URL_OPTIONS:
+        if getattr(request, name) not in (None, False):
+            fail(f"{name_flag(name)} applies only to the URL of a lock service, not to a configuration file")
+    if not request.command and not _serves_http(Path(request.config)):
         fail(
             "missing command: put it after `--`, for example: oneleader run node.toml -- ./work. To run as a sidecar "
             f'that serves /leader instead, add a line such as http = "127.0.0.1:8101" to {request.config}'
@@ -41,7 +50,7 @@ def run(request: RunOptions) -> None:
     if not request.command and request.grace is not None:
         fail("--grace applies only when there is a command to run")
     with exit_on_error():
-        request.config.stat()  # fail early, because generating a node is slow
+        Path(request.config).stat()  # fail early, because generating a node is slow
     protocol = read(request.spec or list_builtin_specs()[DEFAULT])
     directory = get_cached_package(protocol)
     options = [

@@ -23,6 +23,7 @@ from oneleader.cli.options.shared import (
     Timers,
     UpgradedWithin,
     Upgrades,
+    complete_files,
     complete_specs,
     json_option,
     spec_argument,
@@ -127,15 +128,24 @@ class RunOptions:
     The command receives the fencing token in ONELEADER_TOKEN. Signals are forwarded to it, and its exit status is
     returned.
 
-    Without a command, the node runs as a sidecar. Other programs can then send GET /leader to the `http` address in
-    CONFIG.
+    With the URL of a lock service, the leader is the host that holds a lock there. With a configuration file and no
+    command, the node runs as a sidecar. Other programs can then send GET /leader to the file's `http` address.
 
     Examples:
+      oneleader run postgresql://db/app --name reports -- ./send-the-reports --all
+      oneleader run redis://cache/0 --name backup --once-per 1h -- ./backup
       oneleader run node.toml -- ./send-the-reports --all
       oneleader run node.toml
     """
 
-    config: Annotated[Path, Argument("The configuration file of this host's node.", "CONFIG")]
+    config: Annotated[
+        str,
+        Argument(
+            "The URL of a lock service, or the configuration file of this host's node.",
+            "URL|CONFIG",
+            complete=complete_files,
+        ),
+    ]
     command: Annotated[tuple[str, ...], Argument("The command to run, after `--`.", "-- COMMAND...")] = ()
     spec: Annotated[
         Path | None, Option("Run this election instead of the default one.", metavar="SPEC", shown="production")
@@ -148,9 +158,28 @@ class RunOptions:
         Option(
             "Wait this long between SIGTERM and SIGKILL when leadership is lost. Use the same value on every host.",
             metavar="TIME",
-            shown="5 s",
+            shown="5 s, or a fifth of --ttl with a URL",
         ),
     ] = None
+    name: Annotated[
+        str | None,
+        Option("With a URL: the name of the lock or job.", metavar="NAME", shown="derived from the command line"),
+    ] = None
+    ttl: Annotated[
+        str | None,
+        Option("With a URL: how long the lock or claim outlives a host that crashes.", metavar="TIME", shown="10 s"),
+    ] = None
+    once_per: Annotated[
+        str | None,
+        Option(
+            "With a URL: run the command only if no host has run it in the current time slot of this length.",
+            metavar="TIME",
+        ),
+    ] = None
+    at_least_once: Annotated[
+        bool, Option("With --once-per: wait while another host runs the command, and run it again if that fails.")
+    ] = False
+    insecure: Annotated[bool, Option("With a URL: allow a password to be sent without TLS.")] = False
     verbose: Annotated[bool, Option("Log debug messages.")] = False
 
 

@@ -15,6 +15,10 @@ from oneleader.spec.builtin import list_builtin_specs, locate_spec
 from oneleader.spec.text_file import TextDecodeError, read_text
 
 
+def complete_files(_: Sequence[str], incomplete: str) -> Iterator[CompletionItem]:
+    yield CompletionItem(incomplete, type="file")
+
+
 def complete_specs(_: Sequence[str], incomplete: str) -> Iterator[CompletionItem]:
     yield from map(CompletionItem, list_builtin_specs())
     yield CompletionItem(incomplete, type="file")

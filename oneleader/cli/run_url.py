@@ -1,0 +1,86 @@
+"""`oneleader run URL`: run a command under a lock, or once per time slot."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+from typing import NoReturn
+from urllib.parse import unquote
+
+from click.exceptions import Exit
+
+from oneleader.cli.console import fail, print_note
+from oneleader.cli.options.nodes import RunOptions
+from oneleader.locks.background import convert_to_seconds
+from oneleader.locks.claim_client import ClaimLostError, ClockSkewError
+from oneleader.locks.command import run_once, run_with_lock
+from oneleader.locks.jobs import Guarantee, Once
+from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
+from oneleader.runtime.config_check import FAILED
+from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.main import NO_COMMAND
+
+GRACE_FRACTION = 0.2
+"""The longest grace period as a fraction of the lease, which the client gives up when 0.3 of it is left."""
+
+
+def run_url(request: RunOptions) -> NoReturn:
+    """Run the command, and exit with its status."""
+    _reject_unused_options(request)
+    url, name = request.config, _choose_name(request)
+    level = logging.DEBUG if request.verbose else logging.INFO if request.once_per is None else logging.WARNING
+    logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
+    logging.getLogger("httpx").setLevel(logging.WARNING)  # or every request to a lock service is logged
+    try:
+        ttl = convert_to_seconds(DEFAULT_TTL_SECONDS if request.ttl is None else request.ttl, "--ttl", MIN_TTL_SECONDS)
+        grace = GRACE_FRACTION * ttl if request.grace is None else convert_to_seconds(request.grace, "--grace", 0)
+        guard: Lock | Once
+        if request.once_per is None:
+            guard = Lock(url, name, ttl=ttl, insecure=request.insecure)
+        else:
+            period = convert_to_seconds(request.once_per, "--once-per", 0.001)
+            guarantee: Guarantee = "at-least-once" if request.at_least_once else "at-most-once"
+            guard = Once(url, name, per=period, guarantee=guarantee, ttl=ttl, insecure=request.insecure)
+    except (ValueError, ModuleNotFoundError) as error:
+        fail(str(error).replace("set [tls], or insecure = true", "use TLS, or pass --insecure"))
+    if round(grace - GRACE_FRACTION * ttl, 6) > 0:
+        fail(f"--grace: the command could outlive the lease; pass --ttl {grace / GRACE_FRACTION:g}s or more")
+    if shutil.which(request.command[0]) is None:
+        print_note(f"{request.command[0]}: command not found")
+        raise Exit(NO_COMMAND)
+    if isinstance(guard, Lock):
+        raise Exit(run_with_lock(guard, request.command, grace))
+    try:
+        raise Exit(run_once(guard, request.command))
+    except (UnavailableError, ClockSkewError, ClaimLostError) as error:
+        print_note(str(error))
+        raise Exit(FAILED) from None
+
+
+def _reject_unused_options(request: RunOptions) -> None:
+    if not request.command:
+        fail("missing command: put it after `--`, for example: oneleader run URL --name reports -- ./work")
+    for flag, value in (("--spec", request.spec), ("--node", request.node)):
+        if value is not None:
+            fail(f"{flag} applies only to a configuration file, not to a URL")
+    if request.once_per is None and request.at_least_once:
+        fail("--at-least-once needs --once-per")
+    if request.once_per is not None and request.grace is not None:
+        fail("--grace cannot be combined with --once-per, which never stops the command")
+
+
+def _choose_name(request: RunOptions) -> str:
+    """Return the name of the lock or job. The default hashes the command line, whose arguments may be secret."""
+    if request.name is not None:
+        return request.name
+    if in_url := re.search(r"[?&]lock=([^&#]*)", request.config):
+        is_libpq = request.config.startswith("postgres")
+        return unquote(in_url[1] if is_libpq else in_url[1].replace("+", " "))
+    program = "-".join(re.findall("[a-z0-9]+", Path(request.command[0]).name.lower())) or "command"
+    digest = hashlib.sha256(b"\0".join(map(os.fsencode, request.command))).hexdigest()
+    return f"{program}-{digest[:12]}"

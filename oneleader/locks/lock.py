@@ -1,0 +1,182 @@
+"""A distributed lock with a fencing token, for threads and for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import socket
+import threading
+from collections.abc import AsyncIterator, Iterator
+from types import TracebackType
+
+from oneleader.locks.background import Duration, OpenBlocks, convert_to_seconds
+from oneleader.locks.lease_client import LeaseClient, compute_call_timeout
+from oneleader.locks.termination import delay_termination, install_handler
+from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.urls import parse_lock_url
+from oneleader.runtime.transport.tls import TlsFiles
+
+DEFAULT_TTL_SECONDS = 10.0
+MIN_TTL_SECONDS = 0.1
+
+
+class LockLostError(Exception):
+    """The lock was lost before its block ended, so another holder may have overlapped with the block."""
+
+
+class Lease:
+    """One period of holding a `Lock`."""
+
+    def __init__(self, client: LeaseClient, token: int) -> None:
+        self.token = token
+        """The fencing token to send with every write. It is higher than that of every earlier holder."""
+        self._client = client
+
+    def held(self) -> bool:
+        """Return whether the block may go on working: the lease is valid, and the process is not terminating."""
+        return self._client.holds() and not self._client.ended.is_set()
+
+    def wait(self, seconds: float) -> bool:
+        """Block for `seconds` or until the lock is lost, and return `held()`."""
+        if self.held():
+            self._client.ended.wait(seconds)
+        return self.held()
+
+
+class Lock:
+    """A lock in the service at `url`. Use it with `with` or `async with`, which wait for it and yield a `Lease`.
+
+    A background thread renews the lease. If the lock is lost, an `async with` block is cancelled, whereas a `with`
+    block has to check `Lease.held()` or `Lease.wait()`. Both then raise `LockLostError`. Threads and tasks may share a
+    `Lock`, and exclude each other as processes do.
+
+    Args:
+        url: The lock service, such as `postgresql://db/app`, `redis://cache/0` or `file:///var/lib/app/locks`.
+        name: The name of the lock.
+        ttl: How long the lock outlives a holder that has crashed.
+        timeout: How long to wait for the lock before raising `TimeoutError`. 0 tries once, and None waits forever.
+        tls: The CAs to trust, and an optional client certificate.
+        insecure: Allow a password to be sent to another machine without TLS.
+
+    Raises:
+        ValueError: An argument is invalid.
+        ModuleNotFoundError: The service needs a library that is not installed.
+    """
+
+    def __init__(
+        self,
+        url: str,
+        name: str,
+        *,
+        ttl: Duration = DEFAULT_TTL_SECONDS,
+        timeout: Duration | None = None,
+        tls: TlsFiles | None = None,
+        insecure: bool = False,
+    ) -> None:
+        self.name = name
+        self._url = parse_lock_url(url, name).format(with_password=True)
+        self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
+        self._timeout = None if timeout is None else convert_to_seconds(timeout, "timeout", 0)
+        self._tls, self._insecure = tls, insecure
+        self._blocks: OpenBlocks[contextlib.AbstractContextManager[Lease]] = OpenBlocks()
+        self._async_blocks: OpenBlocks[contextlib.AbstractAsyncContextManager[Lease]] = OpenBlocks()
+        self._create_client()  # validates the URL's options without connecting
+        install_handler()  # now, because the block may run in a thread that cannot
+
+    def __enter__(self) -> Lease:
+        self._require_not_entered()
+        block = self._hold()
+        lease = block.__enter__()
+        self._blocks.add(block)
+        return lease
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self._blocks.pop().__exit__(kind, error, trace)
+
+    async def __aenter__(self) -> Lease:
+        self._require_not_entered()
+        block = self._hold_async()
+        lease = await block.__aenter__()
+        self._async_blocks.add(block)
+        return lease
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        await self._async_blocks.pop().__aexit__(kind, error, trace)
+
+    def _require_not_entered(self) -> None:
+        for blocks in (self._blocks, self._async_blocks):
+            blocks.require_not_entered(f"the lock {self.name!r}")
+
+    def _create_client(self) -> LeaseClient:
+        identity = f"{socket.gethostname()}.{os.getpid()}"
+        service = service_at(self._url, identity, compute_call_timeout(self._ttl), self._tls, insecure=self._insecure)
+        return LeaseClient(service, self._url, self.name, self._ttl, self._timeout)
+
+    @contextlib.contextmanager
+    def _hold(self) -> Iterator[Lease]:
+        client = self._create_client()
+        is_interruptible = threading.current_thread() is threading.main_thread()
+
+        def interrupt() -> bool:
+            client.call_soon(client.ended.set)
+            if not client.obtained.done():
+                client.stop()
+            return is_interruptible
+
+        with delay_termination(interrupt):
+            try:
+                client.start()
+                lease = Lease(client, client.obtained.result())
+                yield lease
+                self._require_not_lost(client, lease)
+            finally:
+                is_interruptible = False
+                client.close()
+
+    @contextlib.asynccontextmanager
+    async def _hold_async(self) -> AsyncIterator[Lease]:
+        client, loop, task = self._create_client(), asyncio.get_running_loop(), asyncio.current_task()
+        assert task is not None
+        earlier_cancellations = task.cancelling()
+        is_running, cancelled_for_loss = True, False
+
+        def cancel_for_loss() -> None:
+            nonlocal cancelled_for_loss
+            if is_running:
+                cancelled_for_loss = task.cancel("the lock was lost")
+
+        def report_loss() -> None:
+            with contextlib.suppress(RuntimeError):  # the loop has closed
+                loop.call_soon_threadsafe(cancel_for_loss)
+
+        def interrupt() -> bool:
+            client.call_soon(client.ended.set)
+            with contextlib.suppress(RuntimeError):
+                loop.call_soon_threadsafe(lambda: is_running and task.cancel("SIGTERM"))
+            return False
+
+        client.on_loss = report_loss
+        with delay_termination(interrupt):
+            try:
+                client.start()
+                lease = Lease(client, await asyncio.wrap_future(client.obtained))
+                yield lease
+                self._require_not_lost(client, lease)
+            except asyncio.CancelledError:
+                if cancelled_for_loss and task.cancelling() <= earlier_cancellations + 1:
+                    raise LockLostError(f"lost the lock {self.name!r} (token {client.obtained.result()})") from None
+                raise
+            finally:
+                is_running = False
+                if cancelled_for_loss:
+                    task.uncancel()
+                await client.aclose()
+
+    def _require_not_lost(self, client: LeaseClient, lease: Lease) -> None:
+        if not client.holds() and not client.is_forked:
+            raise LockLostError(f"lost the lock {self.name!r} (token {lease.token})")

@@ -1,0 +1,88 @@
+"""`oneleader run URL -- COMMAND`."""
+
+from __future__ import annotations
+
+import os
+import signal
+from pathlib import Path
+
+import pytest
+
+from oneleader import Lock
+from tests.locks.stores_support import start_python
+from tests.support.commands import run_cli
+
+RUN = ("-m", "oneleader", "run")
+LONG_SLOT = ("--once-per", "270000h")
+"""A slot that does not end during a test."""
+
+
+def append(text: str, status: int = 0) -> tuple[str, ...]:
+    return "--", "sh", "-c", f"echo {text} >> runs; exit {status}"
+
+
+def test_command_gets_token_and_its_status_is_returned(file_url: str, tmp_path: Path) -> None:
+    for arguments in ((file_url, "--name", "a b"), (f"{file_url}?lock=a+b",), (file_url,), (file_url,)):
+        assert run_cli("run", *arguments, *append("$ONELEADER_TOKEN", 7), cwd=tmp_path).returncode == 7
+    assert (tmp_path / "runs").read_text().split() == ["1", "2", "1", "2"]
+
+
+@pytest.mark.parametrize(("flags", "statuses"), [((), [7, 0, 0]), (("--at-least-once",), [7, 8, 0])])
+def test_once_per_retries_only_if_asked(
+    file_url: str, tmp_path: Path, flags: tuple[str, ...], statuses: list[int]
+) -> None:
+    def run(status: int) -> int:
+        command = append("$ONELEADER_SLOT", status)
+        return run_cli("run", file_url, "--name", "a", *LONG_SLOT, *flags, *command, cwd=tmp_path).returncode
+
+    assert [run(7), run(8), run(0)] == statuses
+    assert run(9) == 0
+    assert (tmp_path / "runs").read_text().split() == ["2000-10-20T00:00:00+00:00"] * (3 if flags else 1)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "named"),
+    [
+        ("URL", "missing command"),
+        ("URL --node node1 -- true", "--node"),
+        ("URL --at-least-once -- true", "--once-per"),
+        ("URL --once-per 1 -- true", "--once-per"),
+        ("URL --once-per 1h --grace 1s -- true", "--grace"),
+        ("URL --grace 5s -- true", "--ttl 25s"),
+        ("URL?lock=a --name b -- true", "different locks"),
+        ("etcd://127.0.0.1:1 --once-per 1h -- true", "etcd://"),
+        ("node.toml --once-per 1h -- true", "--once-per"),
+    ],
+)
+def test_bad_input_exits_with_status_2(file_url: str, tmp_path: Path, arguments: str, named: str) -> None:
+    ended = run_cli("run", *arguments.replace("URL", file_url).split(), cwd=tmp_path)
+    assert ended.returncode == 2 and named in ended.stderr
+
+
+def test_missing_program_does_not_use_up_the_slot(file_url: str, tmp_path: Path) -> None:
+    assert run_cli("run", file_url, *LONG_SLOT, "--", "./missing", cwd=tmp_path).returncode == 127
+    assert not (tmp_path / "locks").exists()
+
+
+@pytest.mark.slow
+def test_sigterm_is_forwarded_and_releases_lock(file_url: str) -> None:
+    script = "trap 'exit 7' TERM; echo started; sleep 600 & wait"
+    with start_python(*RUN, file_url, "--name", "a", "--ttl", "1h", "--", "sh", "-c", script) as process:
+        assert process.stdout.readline() == "started\n"
+        process.terminate()
+        assert process.wait() == 7
+    with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
+        assert lease.token == 2
+
+
+@pytest.mark.slow
+def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) -> None:
+    script = "trap '' TERM; echo $ONELEADER_TOKEN $$; exec sleep 600"
+    with start_python(*RUN, file_url, "--name", "a", "--ttl", "2s", "--", "sh", "-c", script) as process:
+        first_token, pid = map(int, process.stdout.readline().split())
+        process.send_signal(signal.SIGSTOP)
+        with Lock(file_url, "a") as lease:
+            process.send_signal(signal.SIGCONT)
+        assert first_token < lease.token < int(process.stdout.readline().split()[0])
+        with pytest.raises(ProcessLookupError):
+            os.kill(pid, 0)

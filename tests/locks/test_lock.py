@@ -1,0 +1,228 @@
+"""`oneleader.Lock` in threads, in asyncio and in processes that are signalled."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from oneleader import Lock, LockLostError
+from tests.locks.stores_support import Store, start_python
+from tests.support.ports import free_ports
+
+
+def test_threads_that_share_a_lock_exclude_each_other(store: Store, name: str) -> None:
+    lock, events = Lock(store.url, name), []
+
+    def work(_: int) -> None:
+        with lock as lease:
+            events.append(lease.token)
+            assert lease.wait(0.02)
+            events.append(lease.token)
+        assert not lease.held()
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(work, range(6)))
+    assert events == sorted(events) and len(set(events)) == 6
+
+
+def test_tasks_that_share_a_lock_exclude_each_other(store: Store, name: str) -> None:
+    lock, events = Lock(store.url, name), []
+
+    async def work() -> None:
+        async with lock as lease:
+            events.append(lease.token)
+            await asyncio.sleep(0.02)
+            events.append(lease.token)
+
+    async def scenario() -> None:
+        await asyncio.gather(work(), work(), work())
+
+    asyncio.run(scenario())
+    assert events == sorted(events) and len(set(events)) == 3
+
+
+@pytest.mark.parametrize("timeout", [0, "50 ms"])
+def test_timeout_raises_while_lock_is_held(file_url: str, timeout: int | str) -> None:
+    with Lock(file_url, "a"), pytest.raises(TimeoutError), Lock(file_url, "a", timeout=timeout):
+        pytest.fail("two holders")
+
+
+def test_exception_releases_lock(file_url: str) -> None:
+    with pytest.raises(KeyError), Lock(file_url, "a", ttl="1h"):
+        raise KeyError
+    with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
+        assert lease.token == 2
+
+
+def test_unreachable_service_times_out() -> None:
+    with pytest.raises(TimeoutError), Lock(f"redis://127.0.0.1:{free_ports(1)[0]}", "a", timeout=0.1):
+        pytest.fail("acquired without a server")
+
+
+def test_reentry_raises_instead_of_waiting(file_url: str) -> None:
+    lock = Lock(file_url, "a")
+    with lock, pytest.raises(RuntimeError, match="reentrant"), lock:
+        pytest.fail("entered twice")
+
+
+def break_lock(tmp_path: Path) -> None:
+    (tmp_path / "locks").rename(tmp_path / "moved")
+    shutil.copy(__file__, tmp_path / "locks")
+
+
+def test_loss_wakes_thread_and_raises(file_url: str, tmp_path: Path) -> None:
+    with pytest.raises(LockLostError), Lock(file_url, "a", ttl=1) as lease:  # noqa: PT012
+        break_lock(tmp_path)
+        assert not lease.wait(600)
+
+
+def test_loss_cancels_task_and_raises(file_url: str, tmp_path: Path) -> None:
+    async def scenario() -> int:
+        with pytest.raises(LockLostError):  # noqa: PT012
+            async with Lock(file_url, "a", ttl=1):
+                break_lock(tmp_path)
+                await asyncio.sleep(600)
+        await asyncio.sleep(0)
+        return asyncio.current_task().cancelling()
+
+    assert asyncio.run(scenario()) == 0
+
+
+def test_cancellation_propagates_and_releases(file_url: str) -> None:
+    async def hold(entered: asyncio.Event) -> None:
+        async with Lock(file_url, "a", ttl="1h"):
+            entered.set()
+            await asyncio.sleep(600)
+
+    async def scenario() -> None:
+        entered = asyncio.Event()
+        holder = asyncio.create_task(hold(entered))
+        await entered.wait()
+        waiter = asyncio.create_task(hold(entered))
+        await asyncio.sleep(0.05)
+        for task in (waiter, holder):
+            task.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await task
+
+    asyncio.run(scenario())
+    with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
+        assert lease.token == 2
+
+
+@pytest.mark.parametrize(
+    ("url", "options", "message"),
+    [
+        ("mysql://127.0.0.1/app", {}, "postgresql://"),
+        ("file://locks", {}, "three slashes"),
+        ("file:///locks?mode=1", {}, "unknown option"),
+        ("postgresql://127.0.0.1/app?sslmod=require", {}, "sslmod"),
+        ("file:///locks", {"ttl": 0}, "ttl"),
+        ("file:///locks", {"ttl": "10"}, "no unit"),
+        ("file:///locks", {"timeout": float("nan")}, "timeout"),
+    ],
+)
+def test_constructor_rejects_invalid_arguments(url: str, options: dict[str, object], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        Lock(url, "a", **options)
+
+
+PROLOGUE = (
+    "import asyncio, os, signal, sys, threading, time, oneleader\nlock = oneleader.Lock(sys.argv[1], 'a', ttl='1h')\n"
+)
+HOLDERS = {
+    "main_thread": """
+with lock:
+    try:
+        print("held")
+        time.sleep(600)
+    finally:
+        print("stopped")
+""",
+    "other_thread": """
+def work():
+    with lock as lease:
+        print("held")
+        lease.wait(600)
+        print("stopped")
+threading.Thread(target=work).start()
+time.sleep(600)
+""",
+    "task": """
+async def work():
+    async with lock:
+        try:
+            print("held")
+            await asyncio.sleep(600)
+        finally:
+            print("stopped")
+asyncio.run(work())
+""",
+}
+
+
+@pytest.mark.parametrize("holder", HOLDERS)
+def test_sigterm_ends_block_releases_lock_and_terminates(file_url: str, holder: str) -> None:
+    with start_python("-c", PROLOGUE + HOLDERS[holder], file_url) as process:
+        assert process.stdout.readline() == "held\n"
+        process.terminate()
+        assert (process.stdout.read(), process.wait()) == ("stopped\n", -signal.SIGTERM)
+    with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
+        assert lease.token == 2
+
+
+@pytest.mark.slow
+def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> None:
+    program = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n" + PROLOGUE
+    with start_python(
+        "-c", program + HOLDERS["other_thread"].replace("=work", "=work, daemon=True"), file_url
+    ) as process:
+        assert process.stdout.readline() == "held\n"
+        process.terminate()
+        assert process.wait() == 7
+    with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
+        assert lease.token == 2
+
+
+@pytest.mark.slow
+def test_sigterm_terminates_block_that_ignores_it_and_keeps_lock(file_url: str) -> None:
+    program = PROLOGUE + "oneleader.locks.termination.GRACE_SECONDS = 0.1"
+    with start_python("-c", program + HOLDERS["other_thread"].replace("lease.wait", "time.sleep"), file_url) as process:
+        assert process.stdout.readline() == "held\n"
+        process.terminate()
+        assert process.wait() == -signal.SIGTERM
+    with pytest.raises(TimeoutError), Lock(file_url, "a", timeout=0):
+        pytest.fail("released while its block was running")
+
+
+@pytest.mark.slow
+def test_forked_child_neither_holds_nor_releases(file_url: str) -> None:
+    program = """
+with lock as lease:
+    if os.fork() == 0:
+        print(lease.held())
+        sys.exit()
+    os.wait()
+    print(lease.held())
+    time.sleep(600)
+"""
+    with start_python("-W", "ignore", "-c", PROLOGUE + program, file_url) as process:
+        assert [process.stdout.readline() for _ in range(2)] == ["False\n", "True\n"]
+        with pytest.raises(TimeoutError), Lock(file_url, "a", timeout=0):
+            pytest.fail("the child released the lock")
+
+
+@pytest.mark.slow
+def test_lease_is_renewed_while_event_loop_is_blocked(file_url: str) -> None:
+    async def scenario() -> bool:
+        async with Lock(file_url, "a", ttl=3) as lease:
+            time.sleep(3.5)
+            return lease.held()
+
+    assert asyncio.run(scenario())

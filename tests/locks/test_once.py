@@ -1,0 +1,241 @@
+"""`oneleader.Once`: its three guarantees, clock skew and the removal of old claims."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import secrets
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta, timezone
+
+import psycopg
+import pytest
+
+from oneleader import Claim, ClaimLostError, ClockSkewError, Once, UnavailableError
+from oneleader.locks.claims import MAX_CLAIMS, JobClaims, SlotStatus
+from oneleader.runtime.coordination.file import FileRecord
+from oneleader.runtime.coordination.records import Snapshot
+from tests.locks.stores_support import STORES, Store, start_python, with_postgresql
+from tests.support.ports import free_ports
+
+NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
+HOUR = timedelta(hours=1)
+
+
+def try_claim(url: str, name: str, at: datetime = NOON, **options: object) -> Claim | None:
+    with Once(url, name, per="1h", at=at, **options) as claim:
+        return claim
+
+
+@pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
+def test_concurrent_calls_run_job_once(store: Store, name: str, guarantee: str) -> None:
+    @Once(store.url, name, per="1h", at=NOON, guarantee=guarantee)
+    def job(claim: Claim, number: int) -> tuple[datetime, bool]:
+        return claim.slot, number in range(5)
+
+    with ThreadPoolExecutor(5) as pool:
+        assert [result for result in pool.map(job, range(5)) if result is not None] == [(NOON, True)]
+    assert list(inspect.signature(job).parameters) == ["number"]
+
+
+def test_async_decorator_and_block_share_claims(store: Store, name: str) -> None:
+    once = Once(store.url, name, per="1h", at=NOON, guarantee="at-least-once", ttl=2)
+
+    @once
+    async def job() -> str:
+        return "ran"
+
+    async def scenario() -> None:
+        assert sorted(await asyncio.gather(job(), job()), key=bool) == [None, "ran"]
+        async with once as claim:
+            assert claim is None
+
+    asyncio.run(scenario())
+
+
+def test_slots_are_aligned_to_utc_and_jobs_are_independent(file_url: str) -> None:
+    local = (NOON + HOUR / 2).astimezone(timezone(timedelta(hours=5, minutes=45)))
+    assert try_claim(file_url, "a", local) == Claim(NOON, 1)
+    assert try_claim(file_url, "a", NOON + HOUR - timedelta(microseconds=1)) is None
+    assert try_claim(file_url, "a", NOON + HOUR) == Claim(NOON + HOUR, 2)
+    assert try_claim(file_url, "a", NOON - HOUR) == Claim(NOON - HOUR, 3)
+    assert try_claim(file_url, "b") == Claim(NOON, 1)
+
+
+@pytest.mark.parametrize(("guarantee", "is_retried"), [("at-most-once", False), ("at-least-once", True)])
+def test_failed_job_is_retried_only_at_least_once(store: Store, name: str, guarantee: str, is_retried: bool) -> None:
+    with pytest.raises(KeyError), Once(store.url, name, per="1h", at=NOON, guarantee=guarantee, ttl="1h"):
+        raise KeyError
+    assert (try_claim(store.url, name, guarantee=guarantee) is not None) == is_retried
+    assert try_claim(store.url, name, guarantee=guarantee) is None
+
+
+def test_slot_in_the_future_is_rejected_and_not_used_up(store: Store, name: str) -> None:
+    with pytest.raises(ClockSkewError):
+        try_claim(store.url, name, datetime.now(UTC) + 2 * HOUR)
+    assert try_claim(store.url, name) == Claim(NOON, 1)
+
+
+def test_removed_claims_do_not_reopen_their_slots() -> None:
+    claims = JobClaims().claim(0, "slow", now=0, ttl=10, final=False)
+    for slot in range(2, 3 * MAX_CLAIMS):
+        claims = claims.claim(slot, "first", now=1, ttl=10, final=True)
+    assert len(claims.slots) == MAX_CLAIMS + 1
+    statuses = [claims.get_status(slot, "late", now=1) for slot in range(3 * MAX_CLAIMS + 1)]
+    removed, completed = [SlotStatus.REMOVED] * (2 * MAX_CLAIMS - 1), [SlotStatus.COMPLETED] * MAX_CLAIMS
+    assert statuses == [SlotStatus.RUNNING, *removed, *completed, SlotStatus.FREE]
+    claims = claims.claim(3 * MAX_CLAIMS, "first", now=11, ttl=10, final=True)
+    assert claims.get_status(0, "late", now=11) is SlotStatus.REMOVED
+    assert claims.complete(0, token=1) is None
+
+
+def test_store_keeps_watermark(store: Store, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.locks.claims.MAX_CLAIMS", 2)
+    assert all(try_claim(store.url, name, NOON + number * HOUR) for number in range(4))
+    assert not any(try_claim(store.url, name, NOON + number * HOUR) for number in range(-1, 4))
+
+
+def test_stored_format_still_loads() -> None:
+    text = '{"last_token":7,"watermark":1000,"slots":{"2000":["a",6,0.0,true],"3000":["b",7,9.5,false]}}'
+    claims = Snapshot(text, 0).decode(JobClaims)
+    statuses = [claims.get_status(slot, "c", now=9) for slot in (1000, 2000, 3000, 4000)]
+    assert statuses == [SlotStatus.REMOVED, SlotStatus.COMPLETED, SlotStatus.RUNNING, SlotStatus.FREE]
+    assert claims.encode() == text
+
+
+@pytest.mark.slow
+def test_running_claim_is_renewed(file_url: str) -> None:
+    with ThreadPoolExecutor(1) as pool:
+        with Once(file_url, "a", per="1h", at=NOON, guarantee="at-least-once", ttl=2):
+            waiter = pool.submit(try_claim, file_url, "a", guarantee="at-least-once")
+            time.sleep(3.5)
+            assert not waiter.done()
+        assert waiter.result() is None
+
+
+OWNER = """
+import datetime, os, signal, sys, oneleader
+url, name, guarantee, table = sys.argv[1:]
+noon = datetime.datetime(2020, 1, 1, 12, tzinfo=datetime.UTC)
+try:
+    with oneleader.Once(url, name, per="1h", at=noon, guarantee=guarantee, ttl=1) as claim:
+        if table:
+            claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
+        print("claimed")
+        os.kill(os.getpid(), signal.SIGSTOP)
+except oneleader.ClaimLostError:
+    sys.exit(7)
+"""
+
+
+@pytest.mark.slow
+def test_paused_owner_is_replaced_and_cannot_complete(store: Store, name: str) -> None:
+    with start_python("-c", OWNER, store.url, name, "at-least-once", "") as owner:
+        assert owner.stdout.readline() == "claimed\n"
+        assert try_claim(store.url, name, guarantee="at-least-once") == Claim(NOON, 2)
+        owner.send_signal(signal.SIGCONT)
+        assert owner.wait() == 7
+
+
+@pytest.fixture
+def table(store: Store) -> str:
+    table = f"effects_{secrets.token_hex(4)}"
+    with psycopg.connect(store.url) as connection:
+        connection.execute(f"CREATE TABLE {table} (token bigint)")
+    return table
+
+
+def read_tokens(store: Store, table: str) -> list[int]:
+    with psycopg.connect(store.url) as connection:
+        return [token for (token,) in connection.execute(f"SELECT token FROM {table}")]
+
+
+@with_postgresql
+def test_exactly_once_rolls_back_superseded_owner(store: Store, name: str, table: str) -> None:
+    with start_python("-c", OWNER, store.url, name, "exactly-once", table) as owner:
+        assert owner.stdout.readline() == "claimed\n"
+        with Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once") as claim:
+            claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
+        owner.send_signal(signal.SIGCONT)
+        assert owner.wait() == 7
+    assert read_tokens(store, table) == [2]
+
+
+@with_postgresql
+def test_exactly_once_commits_only_the_successful_attempt(store: Store, name: str, table: str) -> None:
+    @Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once")
+    async def job(ending: str, claim: Claim) -> str:
+        await claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
+        if ending == "commit":
+            await claim.connection.commit()
+        elif ending == "rollback":
+            raise psycopg.Rollback
+        elif ending == "swallow":
+            with contextlib.suppress(psycopg.Error):
+                await claim.connection.execute("SELECT 1 / 0")
+        return "ran"
+
+    for ending, error in (("commit", psycopg.Error), ("rollback", RuntimeError), ("swallow", psycopg.Error)):
+        with pytest.raises(error):
+            asyncio.run(job(ending))
+    assert [asyncio.run(job("return")) for _ in range(2)] == ["ran", None]
+    assert read_tokens(store, table) == [4]
+
+
+@with_postgresql
+def test_exactly_once_rolls_back_if_claim_was_deleted(store: Store, name: str, table: str) -> None:
+    with pytest.raises(ClaimLostError), Once(store.url, name, per="1h", guarantee="exactly-once") as claim:  # noqa: PT012
+        claim.connection.execute(f"INSERT INTO {table} VALUES (1)")
+        with psycopg.connect(store.url) as other:
+            other.execute("DELETE FROM oneleader_jobs WHERE name = %s", [name])
+    assert read_tokens(store, table) == []
+
+
+@pytest.mark.parametrize("store", [STORES["postgresql"], STORES["redis"]], indirect=True)
+def test_claim_survives_server_crash(store: Store, name: str) -> None:
+    assert try_claim(store.url, name) is not None
+    store.servers[0].kill()
+    store.servers[0].start()
+    assert try_claim(store.url, name) is None
+
+
+def test_claim_is_recovered_after_lost_reply(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    swap = FileRecord.swap
+
+    async def swap_without_reply(*arguments: object) -> bool:
+        await swap(*arguments)
+        raise UnavailableError("the reply was lost")
+
+    monkeypatch.setattr(FileRecord, "swap", swap_without_reply)
+    assert [try_claim(file_url, "a") for _ in range(2)] == [Claim(NOON, 1), None]
+
+
+def test_unreachable_store_raises_without_running_job() -> None:
+    job = Once(f"postgresql://127.0.0.1:{free_ports(1)[0]}/app", "a", per="1h", timeout=0)(lambda: pytest.fail("ran"))
+    with pytest.raises(UnavailableError):
+        job()
+
+
+@pytest.mark.parametrize("url", ["etcd://", "zookeeper://", "consul://", "hosted://", "kubernetes://"])
+def test_other_services_are_rejected_by_name(url: str) -> None:
+    with pytest.raises(ValueError, match=f"^{url} cannot store"):
+        Once(f"{url}127.0.0.1:1{'/default' * url.startswith('kube')}", "a", per="1h")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{"per": "1 day"}, {"per": 0}, {"guarantee": "twice"}, {"guarantee": "exactly-once"}, {"at": datetime.min}],
+)
+def test_constructor_names_invalid_argument(file_url: str, options: dict[str, object]) -> None:
+    with pytest.raises(ValueError, match=f"^{next(iter(options))}: "):
+        Once(file_url, "a", **{"per": "1h", **options})
+
+
+def test_wrong_call_does_not_use_up_the_slot(file_url: str) -> None:
+    job = Once(file_url, "a", per="1h", at=NOON)(lambda number: number)
+    with pytest.raises(TypeError):
+        job()
+    assert job(3) == 3
