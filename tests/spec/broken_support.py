@@ -19,6 +19,7 @@ MENDS: dict[str, Mend] = {
     "bully": (("leader if role == winner with", "leader if role == winner and quorum(accepted) with"),),
     "bully_paused": (("faults: pause", "faults: none"),),
     "candidate_votes_again": (("candidate\n    voted_for := none", "candidate\n    voted_for := self"),),
+    "claim_removed": (("below_watermark := false ", "below_watermark := true  "),),
     "client_go_releases": (
         ("    broadcast release()                   # the flaw: the work has not stopped yet\n", ""),
         ("    asking := true\n    broadcast release()\n    reset release", "    reset shutdown"),
