@@ -474,10 +474,8 @@ def _warn_about_even_size(process: Process[Any, Any], count: int) -> list[str]:
 def _warn_about_sole_member(process: Process[Any, Any], settings: Settings) -> list[str]:
     if sum(settings.sizes.values()) > 1 or process.actions or leads_alone(process, settings.everyone):
         return []
-    return [
-        f"{process.protocol} does not elect a leader by itself in a cluster of one; add members, or use the "
-        "`production` spec"
-    ]
+    advice = "add members, or use the `production` spec"
+    return [f"{process.protocol} does not elect a leader by itself in a cluster of one; {advice}"]
 
 
 # This name is from version 0.1.0.
