@@ -83,7 +83,7 @@ def example(before: State, step: Step, after: State) -> str:
 @pytest.mark.external("lean")
 def test_steps_of_the_reference_semantics_are_steps_in_lean() -> None:
     theory = export_lean(build_unbounded_instance(model_of(DUEL).protocol, None))
-    quorums = theory[theory.index("-- How many of n") : theory.index("-- The main theorem, for any")]
+    quorums = theory[theory.index("-- The size of a set of processes") : theory.index("-- The main theorem, for any")]
     chosen: dict[str, dict[str, tuple[State, Step, State]]] = {}
     for one in sampled():
         of_kind = chosen.setdefault(called(one[1])[0], {})

@@ -79,7 +79,7 @@ def test_extension_starts_and_stops_server(tmp_path: Path) -> None:
 @pytest.mark.external("node")
 def test_extension_reports_missing_executable(tmp_path: Path) -> None:
     found = asked(tmp_path, broken=True)
-    assert found["errors"] == ["`oneleader lsp` does not start: spawn oneleader ENOENT"] * 2
+    assert found["errors"] == ["Cannot start `oneleader lsp`: spawn oneleader ENOENT"] * 2
     assert found["stopped"] == 0
 
 
