@@ -14,14 +14,13 @@ from urllib.parse import unquote
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import fail, print_note
 from oneleader.cli.options.nodes import RunOptions
 from oneleader.locks.background import convert_to_seconds
 from oneleader.locks.claim_client import ClaimLostError, ClockSkewError
 from oneleader.locks.command import run_once, run_with_lock
 from oneleader.locks.jobs import Guarantee, Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
-from oneleader.runtime.config_check import FAILED
+from oneleader.runtime.config_check import BAD_CONFIG, FAILED
 from oneleader.runtime.coordination.service import UnavailableError
 from oneleader.runtime.main import NO_COMMAND
 
@@ -47,31 +46,35 @@ def run_url(request: RunOptions) -> NoReturn:
             guarantee: Guarantee = "at-least-once" if request.at_least_once else "at-most-once"
             guard = Once(url, name, per=period, guarantee=guarantee, ttl=ttl, insecure=request.insecure)
     except (ValueError, ModuleNotFoundError) as error:
-        fail(str(error).replace("set [tls], or insecure = true", "use TLS, or pass --insecure"))
+        _fail(str(error).replace("set [tls], or insecure = true", "use TLS, or pass --insecure"))
     if round(grace - GRACE_FRACTION * ttl, 6) > 0:
-        fail(f"--grace: the command could outlive the lease; pass --ttl {grace / GRACE_FRACTION:g}s or more")
+        _fail(f"--grace: the command could outlive the lease; pass --ttl {grace / GRACE_FRACTION:g}s or more")
     if shutil.which(request.command[0]) is None:
-        print_note(f"{request.command[0]}: command not found")
-        raise Exit(NO_COMMAND)
+        _fail(f"{request.command[0]}: command not found", NO_COMMAND)
     if isinstance(guard, Lock):
         raise Exit(run_with_lock(guard, request.command, grace))
     try:
         raise Exit(run_once(guard, request.command))
     except (UnavailableError, ClockSkewError, ClaimLostError) as error:
-        print_note(str(error))
-        raise Exit(FAILED) from None
+        _fail(str(error), FAILED)
+
+
+def _fail(message: str, status: int = BAD_CONFIG) -> NoReturn:
+    """Print an error and exit. The helpers in `oneleader.cli.console` would import the checker."""
+    print(f"oneleader: {message}", file=sys.stderr)
+    raise Exit(status)
 
 
 def _reject_unused_options(request: RunOptions) -> None:
     if not request.command:
-        fail("missing command: put it after `--`, for example: oneleader run URL --name reports -- ./work")
+        _fail("missing command: put it after `--`, for example: oneleader run URL --name reports -- ./work")
     for flag, value in (("--spec", request.spec), ("--node", request.node)):
         if value is not None:
-            fail(f"{flag} applies only to a configuration file, not to a URL")
+            _fail(f"{flag} applies only to a configuration file, not to a URL")
     if request.once_per is None and request.at_least_once:
-        fail("--at-least-once needs --once-per")
+        _fail("--at-least-once needs --once-per")
     if request.once_per is not None and request.grace is not None:
-        fail("--grace cannot be combined with --once-per, which never stops the command")
+        _fail("--grace cannot be combined with --once-per, which never stops the command")
 
 
 def _choose_name(request: RunOptions) -> str:

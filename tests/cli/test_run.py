@@ -10,7 +10,7 @@ import pytest
 from click.exceptions import Exit
 
 from oneleader.api.generating import GeneratedPackage
-from oneleader.cli import run as command
+from oneleader.cli import run_node as command
 from oneleader.cli.options.nodes import RunOptions
 from oneleader.codegen.python.module import Module
 from tests.paths import ROOT
@@ -32,13 +32,13 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     monkeypatch.setattr(command, "emit", emit)
     monkeypatch.setattr(os, "execv", lambda _, line: became.append(line))
     for _ in range(2):
-        command.run(RunOptions(Path("node.toml"), ("./work", "--all"), node="node2"))
+        command.run_node(RunOptions(Path("node.toml"), ("./work", "--all"), node="node2"))
     assert made == ["elector"]
     done = subprocess.run(became[-1], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (7, "oneleader run --node node2 node.toml -- ./work --all\n")
     assert [path.name.partition("-")[0] for path in (tmp_path / "nodes").iterdir()] == ["production"]
     monkeypatch.setattr(command, "vendor_runtime", lambda *_: [Module("runtime/node.py", "mended = True\n")])
-    command.run(RunOptions(Path("node.toml"), ("./work",)))
+    command.run_node(RunOptions(Path("node.toml"), ("./work",)))
     assert made == ["elector"] * 2
 
 
@@ -57,7 +57,7 @@ def test_run_without_command_starts_sidecar(
     monkeypatch.setattr(os, "execv", lambda _, line: became.append(line))
     config = tmp_path / "node.toml"
     config.write_text('http = "127.0.0.1:8101"\n')
-    command.run(RunOptions(config, node="node2"))
+    command.run_node(RunOptions(config, node="node2"))
     assert became[-1][4:] == ("--node", "node2", "--", str(config))
     for text, grace, why in (
         ("", None, "add a line such as http ="),
@@ -65,7 +65,7 @@ def test_run_without_command_starts_sidecar(
     ):
         config.write_text(text)
         with pytest.raises(Exit):
-            command.run(RunOptions(config, grace=grace))
+            command.run_node(RunOptions(config, grace=grace))
         assert why in capsys.readouterr().err
     assert len(became) == 1
 
@@ -75,6 +75,6 @@ def test_run_reports_missing_config_before_generating(
 ) -> None:
     monkeypatch.setattr(command, "get_cached_package", lambda _: pytest.fail("a node is made"))
     with pytest.raises(Exit) as ended:
-        command.run(RunOptions(Path("missing.toml"), ("./work",)))
+        command.run_node(RunOptions(Path("missing.toml"), ("./work",)))
     assert ended.value.exit_code == 2
     assert capsys.readouterr().err == "oneleader: missing.toml: No such file or directory\n"

@@ -64,6 +64,15 @@ def test_missing_program_does_not_use_up_the_slot(file_url: str, tmp_path: Path)
     assert not (tmp_path / "locks").exists()
 
 
+def test_url_form_does_not_import_the_checker(file_url: str) -> None:
+    program = "import atexit, sys, oneleader.cli.main as cli; atexit.register(lambda: print(*sys.modules)); cli.main()"
+    with start_python("-c", program, "run", file_url, "--", "true") as process:
+        modules = set(process.stdout.read().split())
+        assert process.wait() == 0
+    assert "oneleader.locks.lock" in modules
+    assert not modules & {"oneleader.modelcheck", "oneleader.codegen", "oneleader.api", "z3", "lark", "numpy"}
+
+
 @pytest.mark.slow
 def test_sigterm_is_forwarded_and_releases_lock(file_url: str) -> None:
     script = "trap 'exit 7' TERM; echo started; sleep 600 & wait"

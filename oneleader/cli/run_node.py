@@ -1,0 +1,100 @@
+"""`oneleader run CONFIG`: generate a node, cache it and run it."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shutil
+import sys
+import tempfile
+import tomllib
+from pathlib import Path
+
+from oneleader import runtime
+from oneleader.cli.console import exit_on_error, fail, name_flag, read
+from oneleader.cli.generate import emit
+from oneleader.cli.options.nodes import RunOptions
+from oneleader.codegen.python.expressions import UnsupportedConstructError
+from oneleader.codegen.python.package import generate_package
+from oneleader.codegen.python.vendored import vendor_runtime
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.cache import writable_cache
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.text_file import TextDecodeError, read_text
+
+DEFAULT = "production"
+PACKAGE = "elector"
+URL_OPTIONS = ("name", "ttl", "once_per", "at_least_once", "insecure")
+BEGIN = (
+    "import sys; sys.path.insert(0, sys.argv[1]); sys.argv = ['oneleader', *sys.argv[2:]]; "
+    f"from {PACKAGE}.__main__ import run; sys.exit(run())"
+)
+"""The node's startup script. Its process imports only the generated package, and nothing else from Oneleader."""
+
+
+def run_node(request: RunOptions) -> None:
+    """Replace this process with a node that runs a command while it leads, or serves its status as a sidecar."""
+    for name in URL_OPTIONS:
+        if getattr(request, name) not in (None, False):
+            fail(f"{name_flag(name)} applies only to the URL of a lock service, not to a configuration file")
+    if not request.command and not _serves_http(Path(request.config)):
+        fail(
+            "missing command: put it after `--`, for example: oneleader run node.toml -- ./work. To run as a sidecar "
+            f'that serves /leader instead, add a line such as http = "127.0.0.1:8101" to {request.config}'
+        )
+    if not request.command and request.grace is not None:
+        fail("--grace applies only when there is a command to run")
+    with exit_on_error():
+        Path(request.config).stat()  # fail early, because generating a node is slow
+    protocol = read(request.spec or list_builtin_specs()[DEFAULT])
+    directory = get_cached_package(protocol)
+    options = [
+        *(("--node", request.node) if request.node is not None else ()),
+        *(("--grace", request.grace) if request.grace is not None else ()),
+        *(("--verbose",) if request.verbose else ()),
+    ]
+    config = str(request.config)
+    arguments = ("run", *options, config, "--", *request.command) if request.command else (*options, "--", config)
+    os.execv(sys.executable, (sys.executable, "-c", BEGIN, str(directory), *arguments))
+
+
+def _serves_http(config: Path) -> bool:
+    """Return whether the configuration enables HTTP. Errors in the file are left for the node to report."""
+    try:
+        return "http" in tomllib.loads(read_text(config))
+    except (OSError, TextDecodeError, tomllib.TOMLDecodeError):
+        return False
+
+
+def get_cached_package(protocol: Protocol) -> Path:
+    """Return the cache directory that holds the protocol's package.
+
+    The package is generated and proved on first use, and again whenever its contents would change.
+    """
+    with exit_on_error("the cache"):
+        cache = writable_cache() / "nodes"
+        cache.mkdir(exist_ok=True)
+        directory = cache / f"{protocol.name}-{_hash_package(protocol)}"
+        if directory.is_dir():
+            return directory
+        print(f"oneleader: generating and verifying the node for {protocol.name} (first run only)", file=sys.stderr)
+        staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
+        try:
+            for name, text in emit(protocol, PACKAGE).files.items():
+                path = staging / PACKAGE / name
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(text, encoding="utf-8")
+            if not directory.is_dir():  # another process may have created it in the meantime
+                staging.rename(directory)
+        finally:
+            shutil.rmtree(staging, ignore_errors=True)
+    return directory
+
+
+def _hash_package(protocol: Protocol) -> str:
+    """Hash the contents of the package. Generating them is fast compared with proving them."""
+    try:
+        modules = [*generate_package(protocol, ".runtime"), *vendor_runtime(Path(runtime.__file__).parent, PACKAGE)]
+    except UnsupportedConstructError:  # reported later, when the package is built
+        return "none"
+    return hashlib.sha256("\0".join(f"{module.name}\0{module.text}" for module in modules).encode()).hexdigest()[:32]
