@@ -105,15 +105,18 @@ def test_lock_history_has_one_holder_per_token_and_rising_tokens(store: Store, n
     assert len(set(tokens)) > 1 and tokens == sorted(tokens)  # so no two leases were valid at the same time
 
 
-@pytest.mark.parametrize(
-    "store",
-    [
-        param if key == "postgresql" else pytest.param(key, marks=[*param.marks, pytest.mark.exhaustive])
-        for key, param in STORES.items()
-    ],
-    indirect=True,
-)
-def test_500_slots_keep_their_guarantees(store: Store, name: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)
+def test_500_slots_keep_their_guarantees_on_postgresql(store: Store, name: str, tmp_path: Path) -> None:
+    assert_slots_keep_their_guarantees(store, name, tmp_path)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("store", [STORES["pgbouncer"], STORES["redis"], STORES["file"]], indirect=True)
+def test_500_slots_keep_their_guarantees_on_other_stores(store: Store, name: str, tmp_path: Path) -> None:
+    assert_slots_keep_their_guarantees(store, name, tmp_path)
+
+
+def assert_slots_keep_their_guarantees(store: Store, name: str, tmp_path: Path) -> None:
     guarantees = ["at-most-once", "at-least-once"]
     if store.url.startswith("postgresql"):
         guarantees.append("exactly-once")
