@@ -1,10 +1,13 @@
-"""A blocking API for programs that do not use asyncio, such as Flask or Django applications and cron jobs.
+"""A blocking API for programs that do not use asyncio, such as Flask or Django applications.
 
     with leadership(settings, PROCESS) as leading:
         while leading.wait(5.0):
             work(leading.token)
 
 The node runs in its own thread. A thread cannot be interrupted, so the leader has to check that it still leads.
+
+Leadership does not make a scheduled job run once: when the leader finishes, the next one runs the job again. Use
+`oneleader.Once` for that.
 """
 
 from __future__ import annotations

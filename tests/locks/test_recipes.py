@@ -1,0 +1,84 @@
+"""The examples in the manual, each on three replicas. Only their URLs and intervals are replaced."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from tests.docs.markdown import PAGES, blocks
+from tests.locks.stores_support import ENVIRONMENT, STORES, Store, start_python
+from tests.support.ports import free_ports
+
+REPLICAS = 3
+with_database = pytest.mark.parametrize("store", [STORES["postgresql"]], indirect=True)
+
+
+def read_recipe(name: str, replacements: dict[str, str]) -> str:
+    (text,) = {block.text for page in PAGES for block in blocks(page) if block.option("recipe") == name}
+    for old, new in replacements.items():
+        assert old in text
+        text = text.replace(old, new)
+    return text
+
+
+def adapt_job(store: Store, name: str) -> dict[str, str]:
+    return {'os.environ["DATABASE_URL"], "reports", per="1h"': f'{store.url!r}, {name!r}, per="1s"'}
+
+
+def test_five_line_example_hands_over_on_sigterm(file_url: str) -> None:
+    program = read_recipe("lock", {"file:///tmp/locks": file_url, "wait(1)": "wait(0.05)"})
+    assert len(program.splitlines()) == 5
+    with start_python("-c", program) as first:
+        assert first.stdout.readline().split()[-1] == "1"
+        with start_python("-c", program) as second:
+            first.terminate()
+            assert second.stdout.readline().split()[-1] == "2"
+
+
+@with_database
+def test_apscheduler_recipe_runs_each_slot_once(store: Store, name: str, tmp_path: Path) -> None:
+    (tmp_path / "app.py").write_text(read_recipe("apscheduler", {**adapt_job(store, name), "minute=0": 'second="*"'}))
+    assert_slots_are_distinct([["app.py"]] * REPLICAS, tmp_path)
+
+
+@with_database
+def test_fastapi_recipe_runs_each_slot_once(store: Store, name: str, tmp_path: Path) -> None:
+    (tmp_path / "app.py").write_text(read_recipe("fastapi", {**adapt_job(store, name), "sleep(60)": "sleep(0.2)"}))
+    commands = [["-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port)] for port in free_ports(REPLICAS)]
+    assert_slots_are_distinct(commands, tmp_path)
+
+
+def assert_slots_are_distinct(commands: list[list[str]], directory: Path) -> None:
+    output = directory / "output"
+    with contextlib.ExitStack() as stack:
+        file, processes = stack.enter_context(output.open("a")), []
+        for command in commands:
+            process = subprocess.Popen([sys.executable, *command], stdout=file, cwd=directory, env=ENVIRONMENT)
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            processes.append(process)
+        while len(slots := re.findall(r"sending the reports for (\S+ [0-9:+]+)", output.read_text())) < 8:
+            assert [process.poll() for process in processes] == [None] * len(commands)
+            time.sleep(0.1)
+    assert len(slots) == len(set(slots))
+
+
+@with_database
+def test_cron_recipe_runs_command_once(store: Store, tmp_path: Path) -> None:
+    """The line runs as cron runs it: in `sh`, with no input and almost no environment."""
+    line = read_recipe("cron", {"postgresql://db/app": store.url, "1h": "270000h"}).split(maxsplit=5)[5]
+    (tmp_path / "send-reports").write_text("#!/bin/sh\necho $ONELEADER_TOKEN >> runs\n")
+    (tmp_path / "send-reports").chmod(0o755)
+    environment = {"PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin", "PYTHONPATH": ENVIRONMENT["PYTHONPATH"]}
+    hosts = [
+        subprocess.Popen(["/bin/sh", "-c", line], stdin=subprocess.DEVNULL, cwd=tmp_path, env=environment)
+        for _ in range(REPLICAS)
+    ]
+    assert [host.wait() for host in hosts] == [0] * REPLICAS
+    assert (tmp_path / "runs").read_text() == "1\n"
