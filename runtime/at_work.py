@@ -37,7 +37,7 @@ async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncItera
     config = settings.config
     async with contextlib.AsyncExitStack() as stack:
         trace = record_trace(Path(config.trace), settings, process) if config.trace else None
-        node = await stack.enter_async_context(open_node(settings, process, trace))
+        node = await stack.enter_async_context(open_node(settings, process, trace, has_services=True))
         if config.http is not None:
             address = await stack.enter_async_context(serving(node, parse_address(config.http)))
             log.info("%s serves HTTP at http://%s", settings.me, address)

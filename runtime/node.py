@@ -409,6 +409,8 @@ async def open_node(
     process: Process[Any, Any],
     recording: contextlib.AbstractContextManager[Callable[[Took], None]] | None = None,
     service: LockService | None = None,
+    *,
+    has_services: bool = False,
 ) -> AsyncIterator[Node]:
     """Run a node for the duration of an `async with` block.
 
@@ -419,6 +421,7 @@ async def open_node(
         process: The generated process type to run.
         recording: A context manager that yields a callback for each step. It stays entered while the node runs.
         service: A lock service for a lease client to use instead of the one at the configured address.
+        has_services: Whether the caller serves `http` and `locks`. If not, a warning says that they have no effect.
 
     Yields:
         The running node.
@@ -433,8 +436,6 @@ async def open_node(
     loop = asyncio.get_running_loop()
     random = Random(SystemRandom().getrandbits(128))
     config, me = settings.config, settings.me
-    for warning in settings.warnings:
-        log.warning("%s", warning)
     failed: asyncio.Future[None] = loop.create_future()
     probes: set[asyncio.Task[None]] = set()
 
@@ -492,6 +493,8 @@ async def open_node(
     with contextlib.ExitStack() as stack:
         state = open_state(settings, process, Path(config.state))
         store = stack.enter_context(contextlib.closing(state))
+        for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
+            log.warning("%s", warning)
         record = stack.enter_context(recording) if recording is not None else None
         known_addresses = restore_addresses(state.load(), settings.addresses, me) if settings.founders else {}
         everyone = settings.everyone
@@ -556,6 +559,16 @@ async def open_node(
                 for probe in tuple(probes):
                     probe.cancel()
                 await transport.close()
+
+
+def _find_unused_settings(settings: Settings, records: bool, has_services: bool) -> list[str]:
+    """Return a warning for each setting that `open_node` does not act on by itself."""
+    handled = {"http": has_services, "locks": has_services, "trace": records}
+    return [
+        f"`open_node` ignores the setting `{key}`; use `run_node`, which applies it"
+        for key, is_handled in handled.items()
+        if getattr(settings.config, key) and not is_handled
+    ]
 
 
 def _hand_over(node: Node) -> None:

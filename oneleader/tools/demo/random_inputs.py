@@ -42,8 +42,8 @@ def main() -> int:
     open_node = command.open_node
 
     @contextlib.asynccontextmanager
-    async def open_with_requests(settings: Any, process: Any, *rest: Any) -> AsyncIterator[Any]:
-        async with open_node(settings, process, *rest) as node:
+    async def open_with_requests(settings: Any, process: Any, *rest: Any, **options: Any) -> AsyncIterator[Any]:
+        async with open_node(settings, process, *rest, **options) as node:
             task = asyncio.create_task(ask(node, process, Random()))
             try:
                 yield node
