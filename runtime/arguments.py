@@ -48,7 +48,7 @@ def parse_run(name: str, line: list[str]) -> tuple[argparse.Namespace, Command]:
         "Run a node, and run a command only while the node is the leader. The command receives the fencing "
         "token in ONELEADER_TOKEN. Signals are forwarded to it, and its exit status becomes this program's.",
     )
-    parser.usage = f"{name} run [--node NAME] [--grace TIME] [--verbose] CONFIG -- COMMAND..."
+    parser.usage = f"{name} run [--node NAME] [--grace TIME] [--verbose] [CONFIG] -- COMMAND..."
     parser.add_argument(
         "--grace",
         metavar="TIME",
@@ -123,7 +123,9 @@ def _parse_days(text: str) -> timedelta:
 def _build_parser(name: str, description: str, footer: str | None = None) -> argparse.ArgumentParser:
     """Build a parser with the arguments that a plain node and `run` have in common."""
     parser = argparse.ArgumentParser(prog=name, description=description, epilog=footer)
-    parser.add_argument("config", type=Path, help="the node's TOML configuration file")
+    parser.add_argument(
+        "config", type=Path, nargs="?", help="the node's TOML configuration file (default: the ONELEADER_* variables)"
+    )
     parser.add_argument(
         "--node", metavar="NAME", help="the name of this node (default: the `node` key in the configuration)"
     )

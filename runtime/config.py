@@ -1,10 +1,9 @@
-"""Read a node's TOML configuration, and validate it before any state file or socket is opened."""
+"""Read a node's configuration, and validate it before any state file or socket is opened."""
 
 from __future__ import annotations
 
+import hashlib
 import re
-import tomllib
-import unicodedata
 from collections.abc import Mapping
 from difflib import get_close_matches
 from pathlib import Path
@@ -12,6 +11,8 @@ from typing import Any
 
 import msgspec
 
+from oneleader.runtime.config_error import ConfigError as ConfigError
+from oneleader.runtime.config_sources import ConfigSource, copy_mapping, read_environment, read_toml
 from oneleader.runtime.coordination import SERVICE
 from oneleader.runtime.coordination.urls import CoordinationUrlError, find_ambiguities, parse_lock_url
 from oneleader.runtime.durations import (
@@ -23,15 +24,14 @@ from oneleader.runtime.durations import (
     parse_duration_range,
     resolve_timers,
 )
+from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
 from oneleader.runtime.process import Name, Process, Timer
-from oneleader.runtime.sole_member import leads_alone
-from oneleader.runtime.storage import FOUNDED_BY
-from oneleader.runtime.text_file import TextDecodeError, read_text
+from oneleader.runtime.sole_member import warn_about_sole_member
+from oneleader.runtime.storage import CONFIGURED_WITH, FOUNDED_BY
 from oneleader.runtime.transport.addresses import Address, AddressError, parse_address
 
-
-class ConfigError(Exception):
-    """The configuration is invalid. The message says what is wrong and why."""
+MAX_DESCRIPTION_CHARACTERS = 70
+"""A longer description of the members is abbreviated with a hash, so that it fits in a handshake."""
 
 
 class TlsConfig(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -58,7 +58,7 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
 
     cluster: str
     node: str
-    """This node's name, such as `node1`.
+    """This node's name, such as `node1` or `web-0`.
 
     `{node}` in the paths below expands to it, so all nodes can share one file and get their name on the command line.
     """
@@ -101,6 +101,9 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The name of the lock to hold. With it, `coordination` is an ordinary URL of the service: `redis://cache/0`."""
 
 
+KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
+
+
 class Settings(msgspec.Struct, frozen=True):
     """A configuration validated for one process type. `warnings` describes settings that are legal but unwise."""
 
@@ -137,10 +140,11 @@ class Settings(msgspec.Struct, frozen=True):
     def cluster(self) -> str:
         """The cluster's identity in handshakes and state files.
 
-        It includes the initial members, so nodes configured with different ones belong to different clusters.
+        It includes the initial members, the members' host names and the `given` constants, so nodes that disagree on
+        any of them belong to different clusters.
         """
         if not self.founders:
-            return self.config.cluster
+            return self.config.cluster + _describe_members(self)
         founder_names = ", ".join(str(Name(self.me.kind, number)) for number in sorted(self.founders))
         return f"{self.config.cluster}{FOUNDED_BY}{founder_names}"
 
@@ -150,6 +154,33 @@ class Settings(msgspec.Struct, frozen=True):
         if self.config.coordination is not None:
             return (SERVICE,)
         return tuple(name for name in self.addresses if name != self.me)
+
+
+def _describe_members(settings: Settings) -> str:
+    parts: list[str] = []
+    if isinstance(settings.me, HostName):
+        parts.insert(0, f"members {' '.join(map(str, sorted(settings.addresses)))}")
+    text = " and ".join(parts)
+    if len(text) > MAX_DESCRIPTION_CHARACTERS:
+        text = f"{text[:30]}... ({hashlib.sha256(text.encode()).hexdigest()[:32]})"
+    return text and CONFIGURED_WITH + text
+
+
+def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> Settings:
+    """Read and validate a TOML file, a mapping with the same keys or, if `source` is None, environment variables.
+
+    The other arguments and the exceptions are those of `read_settings`.
+    """
+    if isinstance(source, Mapping):
+        return settings_of(_convert(copy_mapping(source), node), kinds)
+    if source is not None:
+        return read_settings(Path(source), kinds, node)
+    document, warnings = read_environment(KEYS)
+    try:
+        settings = settings_of(_convert(document, node), kinds)
+    except ConfigError as problem:
+        raise ConfigError(f"ONELEADER_* environment variables: {problem}") from None
+    return msgspec.structs.replace(settings, warnings=(*warnings, *settings.warnings))
 
 
 def read_config(path: Path, node: str | None = None) -> Config:
@@ -165,20 +196,21 @@ def read_config(path: Path, node: str | None = None) -> Config:
     Raises:
         ConfigError: The file is unreadable, is not valid TOML, or has missing, unknown or mistyped keys.
     """
+    document = read_toml(path)
     try:
-        text = read_text(path)
-    except OSError as problem:
-        raise ConfigError(f"{path}: {problem.strerror or problem}") from None
-    except TextDecodeError as problem:
-        raise ConfigError(str(problem)) from None
+        return _convert(document, node)
+    except ConfigError as problem:
+        raise ConfigError(f"{path}: {problem}") from None
+
+
+def _convert(document: dict[str, Any], node: str | None) -> Config:
+    """Convert the keys of any source to a `Config`, finding the node's name if necessary. May raise `ConfigError`."""
+    if isinstance(document.get("members"), list | tuple):
+        document = {**document, "members": name_addresses(document["members"])}
     try:
-        document = tomllib.loads(text)
-    except (ValueError, RecursionError) as problem:  # also covers huge numbers and very deep nesting
-        raise ConfigError(f"{path}: invalid TOML: {problem}{_describe_non_ascii(text, str(problem))}") from None
-    try:
-        return _expand_node_name(msgspec.convert(document if node is None else {**document, "node": node}, Config))
+        config = msgspec.convert({**document, "node": document.get("node", "") if node is None else node}, Config)
     except msgspec.ValidationError as problem:
-        unused_keys = [name for field in msgspec.structs.fields(Config) if (name := field.encode_name) not in document]
+        unused_keys = [key for key in KEYS if key not in document]
         matches = [
             match
             for name in document
@@ -186,7 +218,10 @@ def read_config(path: Path, node: str | None = None) -> Config:
             for match in get_close_matches(name, unused_keys, 1)
         ]
         message = re.sub(r"^Object (?:contains (unknown)|(missing required)) field", r"\1\2 key", str(problem))
-        raise ConfigError(f"{path}: {message}{f'; did you mean `{matches[0]}`?' if matches else ''}") from None
+        raise ConfigError(f"{message}{f'; did you mean `{matches[0]}`?' if matches else ''}") from None
+    if node is None and "node" not in document:
+        config = msgspec.structs.replace(config, node=find_own_name(config.members))
+    return _expand_node_name(config)
 
 
 def read_settings(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = None) -> Settings:
@@ -231,22 +266,6 @@ def whom(path: Path, kinds: Mapping[str, Process[Any, Any]], node: str | None = 
     return config.cluster, members or (settings.me,)
 
 
-def _describe_non_ascii(text: str, problem: str) -> str:
-    """Name the character at the position of a TOML error if it is not ASCII, otherwise return an empty string.
-
-    Word processors and web pages insert characters that look like the ASCII ones they replace.
-    """
-    if (position := re.search(r"line ([0-9]+), column ([0-9]+)", problem)) is None:
-        return ""
-    line, column = map(int, position.groups())
-    character = text.split("\n")[line - 1][column - 1 : column]
-    return (
-        ""
-        if character.isascii()
-        else f", which is U+{ord(character):04X}, {unicodedata.name(character, 'a character').lower()}"
-    )
-
-
 def _expand_node_name(config: Config) -> Config:
     """Return `config` with `{node}` expanded in its paths."""
 
@@ -273,7 +292,11 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     Raises:
         ConfigError: The configuration is invalid for this protocol.
     """
-    me = _parse_name(config.node, kinds, "node")
+    config = _expand_node_name(config)
+    names = number_members(config.members, kinds)
+    if config.node not in names and any(isinstance(name, HostName) for name in names.values()):
+        raise ConfigError(f"node: {config.node} is not listed in [members], which has {', '.join(names)}")
+    me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
     if config.coordination is not None:
@@ -283,9 +306,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
             "lock: it names a lock of the service in `coordination`, which is not set. To grant locks from this node, "
             'set locks = "HOST:PORT"'
         )
-    addresses: dict[Name, Address] = {}
-    for text, where in config.members.items():
-        addresses[_parse_name(text, kinds, "members")] = _parse_address(where, f"members.{text}")
+    addresses = {names[text]: _parse_address(where, f"members.{text}") for text, where in config.members.items()}
     if not addresses:
         raise ConfigError(
             "members: list the cluster's nodes under [members], or set `coordination` to use a lock service"
@@ -326,7 +347,7 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     if founders:
         sizes[me.kind] = 1 + max(*founders, *(name.number for name in addresses if name.kind == me.kind))
     settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders)
-    warnings += _warn_about_sole_member(kinds[me.kind], settings)
+    warnings += warn_about_sole_member(kinds[me.kind], settings.everyone)
     return msgspec.structs.replace(settings, warnings=tuple(warnings))
 
 
@@ -347,7 +368,7 @@ def _parse_founders(config: Config, me: Name, kinds: Mapping[str, Process[Any, A
             f"founders: list the initial members, such as founders = [{example}]. The list must be the same "
             "on all nodes and must never change"
         )
-    names = [_parse_name(text, kinds, "founders") for text in config.founders]
+    names = [parse_name(text, kinds, "founders") for text in config.founders]
     if other := next((name for name in names if name.kind != me.kind), None):
         raise ConfigError(f"founders: {other} is not a {me.kind}")
     return frozenset(name.number for name in names)
@@ -404,6 +425,8 @@ def _validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[s
             "locks: a client of a lock service cannot grant locks. To name the lock that it holds, set `lock` instead"
         )
     process = kinds[me.kind]
+    if config.founders or config.wanted_members:
+        raise ConfigError("a client of a lock service has no members; remove `founders` and `wanted-members`")
     if SERVICE.kind not in kinds or LEASE not in kinds[SERVICE.kind].timers:
         raise ConfigError(
             f"coordination: {process.protocol} cannot use a lock service, because its spec has no "
@@ -443,16 +466,6 @@ def _parse_address(text: str, where: str) -> Address:
         raise ConfigError(f"{where}: {problem}") from None
 
 
-def _parse_name(text: str, kinds: Mapping[str, object], where: str) -> Name:
-    for kind in sorted(kinds, key=len, reverse=True):
-        number = text.removeprefix(kind)
-        if text.startswith(kind) and re.fullmatch("[1-9][0-9]{0,2}", number):
-            return Name(kind, int(number) - 1)
-    raise ConfigError(
-        f"{where}: invalid node name {text!r}; expected a name such as {' or '.join(f'{k}1' for k in kinds)}"
-    )
-
-
 def _timers(
     config: Config, process: Process[Any, Any], kinds: Mapping[str, Process[Any, Any]]
 ) -> tuple[dict[str, dict[str, Timer]], list[str]]:
@@ -469,13 +482,6 @@ def _warn_about_even_size(process: Process[Any, Any], count: int) -> list[str]:
     if process.confirmation is None or count % 2:
         return []
     return [f"{count} {process.kind}s tolerate no more failures than {count - 1}, and need a larger quorum"]
-
-
-def _warn_about_sole_member(process: Process[Any, Any], settings: Settings) -> list[str]:
-    if sum(settings.sizes.values()) > 1 or process.actions or leads_alone(process, settings.everyone):
-        return []
-    advice = "add members, or use the `production` spec"
-    return [f"{process.protocol} does not elect a leader by itself in a cluster of one; {advice}"]
 
 
 # This name is from version 0.1.0.

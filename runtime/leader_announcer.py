@@ -42,7 +42,7 @@ class LeaderAnnouncer:
         self._loop = loop
         self._warned_at = loop.time() - 6 * NO_LEADER_WARNING_SECONDS
         self._certificate_checked_at = loop.time()
-        self.leaders = Leaders(settings.config.cluster, settings.me, loop.time, time.time, log.info)
+        self.leaders = Leaders(settings.config.cluster, settings.me, loop.time, time.time, log.info, settings.addresses)
         loop.call_later(ANNOUNCE_INTERVAL_SECONDS, self._tick)
 
     def announce_change(self, token: int | None) -> None:

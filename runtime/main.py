@@ -28,7 +28,7 @@ from oneleader.runtime.arguments import (
 )
 from oneleader.runtime.at_work import run_node
 from oneleader.runtime.command import Command, run_while_leading
-from oneleader.runtime.config import ConfigError, Settings, read_settings, whom
+from oneleader.runtime.config import ConfigError, Settings, load_settings, read_settings, whom
 from oneleader.runtime.config_check import BAD_CONFIG, FAILED, report_checks
 from oneleader.runtime.coordination.addresses import CoordinationUrlError
 from oneleader.runtime.coordination.transport import NotAClientError
@@ -77,7 +77,7 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     if not options.verbose:
         logging.getLogger("httpx").setLevel(logging.WARNING)  # or every request to a lock service is logged
     logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
-    read = partial(read_settings, options.config, processes, options.node)
+    read = partial(load_settings, options.config, processes, options.node)
     try:
         settings = read()
     except ConfigError as problem:

@@ -229,7 +229,7 @@ class Node:
             self.settings.config.cluster,
             str(self.settings.me),
             self.token(),
-            display_state(process, self.replica.state),
+            display_state(process, self.replica.state, self.settings.addresses),
             {str(name): self.transport.connected(name) for name in self.settings.peers},
             dict(self.replica.counts.sent),
             dict(self.replica.counts.received),

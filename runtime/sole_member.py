@@ -11,7 +11,16 @@ from oneleader.runtime.steps import Impossible, Send
 MAX_STEPS = 100
 
 
-def leads_alone(process: Process[Any, Any], everyone: Everyone) -> bool:
+def warn_about_sole_member(process: Process[Any, Any], everyone: Everyone) -> list[str]:
+    """Return a warning if the cluster has one process, and its timers and messages do not make it the leader."""
+    process_count = sum(len(everyone.get(kind, ())) for kind in process.kinds)
+    if process_count > 1 or process.actions or _leads_alone(process, everyone):
+        return []
+    advice = "add members, or use the `production` spec"
+    return [f"{process.protocol} does not elect a leader by itself in a cluster of one; {advice}"]
+
+
+def _leads_alone(process: Process[Any, Any], everyone: Everyone) -> bool:
     """Return whether process 0 becomes leader when it receives its own messages and its timers fire in turn."""
     inbox: deque[Any] = deque()
     try:

@@ -42,6 +42,8 @@ APPLICATION_ID: Final = 0x4F4E4C44
 """The application ID in the SQLite header that marks a state file."""
 FOUNDED_BY: Final = ", founded by "
 """The separator between a cluster's name and its initial members."""
+CONFIGURED_WITH: Final = ", with "
+"""The separator between a cluster's name and its members' host names or `given` constants."""
 CLOSE_TIMEOUT_SECONDS: Final = 5.0
 MIN_DATABASE_BYTES: Final = 512
 """The size in bytes of the smallest SQLite database."""
@@ -486,7 +488,8 @@ def _check_identity(path: Path, identity: Identity, stored: Mapping[str, str], o
     differences = "; ".join(f"expected {name} `{expected[name]}`, found `{stored.get(name, '')}`" for name in names)
     # The founders are stored with the cluster's name, so a change of spec can change `cluster` too.
     own_cluster, stored_cluster = (
-        text.partition(FOUNDED_BY)[0] for text in (identity.cluster, stored.get("cluster", ""))
+        text.partition(FOUNDED_BY)[0].partition(CONFIGURED_WITH)[0]
+        for text in (identity.cluster, stored.get("cluster", ""))
     )
     if own_cluster != stored_cluster and "process" not in names and "protocol" not in names:
         advice = advise_on_cluster_name(own_cluster, stored_cluster)
@@ -499,6 +502,8 @@ def _check_identity(path: Path, identity: Identity, stored: Mapping[str, str], o
             "After an upgrade, run the new wheel's command.\n"
             "To change the spec, build the wheel with `oneleader bundle NEW_SPEC --upgrades OLD_SPEC`."
         )
+    elif "cluster" in names and CONFIGURED_WITH in identity.cluster + stored.get("cluster", ""):
+        advice = "Restore the previous names in [members] and the previous [given] values. They cannot be changed."
     elif "cluster" in names:
         advice = (
             "Restore the `founders` that the node was started with.\nIf those were wrong and the node was "

@@ -219,7 +219,7 @@ def _pair(name: Name) -> tuple[str, int]:
 
 def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
     terms, sender, to = handshake.terms, Name(*hello.me), Name(*hello.you)
-    claimed = sender if sender in terms.peers else None
+    claimed = next((peer for peer in terms.peers if peer == sender), None)  # The peer may have a host name.
     # Both sides log the detail of a refusal, so it names the nodes instead of saying "this node".
     other = str(claimed or handshake.dialled or "the connecting node")
     if hello.cluster != terms.cluster:
