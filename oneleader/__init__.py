@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 from oneleader.moved_modules import MovedModuleImporter
 
 if TYPE_CHECKING:
+    from oneleader.generated.production import AsyncElection as AsyncElection
+    from oneleader.generated.production import Election as Election
     from oneleader.locks.claim_client import ClaimLostError as ClaimLostError
     from oneleader.locks.claim_client import ClockSkewError as ClockSkewError
     from oneleader.locks.jobs import Claim as Claim
@@ -19,8 +21,12 @@ if TYPE_CHECKING:
     from oneleader.locks.lock import Lease as Lease
     from oneleader.locks.lock import Lock as Lock
     from oneleader.locks.lock import LockLostError as LockLostError
+    from oneleader.runtime.config import ConfigError as ConfigError
     from oneleader.runtime.coordination.service import UnavailableError as UnavailableError
     from oneleader.runtime.node import Node as Node
+    from oneleader.runtime.node import NodeFailedError as NodeFailedError
+    from oneleader.runtime.term import Term as Term
+    from oneleader.runtime.threads import Leading as Leading
     from oneleader.runtime.transport.tls import TlsFiles as TlsFiles
 
 __version__ = "0.2.0"
@@ -29,14 +35,20 @@ IMPORT_TIME = time.time()
 """A source file that has changed since this time may differ from the code that is running."""
 
 _EXPORTS = {
+    "AsyncElection": "oneleader.generated.production",
     "Claim": "oneleader.locks.jobs",
     "ClaimLostError": "oneleader.locks.claim_client",
     "ClockSkewError": "oneleader.locks.claim_client",
+    "ConfigError": "oneleader.runtime.config",
+    "Election": "oneleader.generated.production",
+    "Leading": "oneleader.runtime.threads",
     "Lease": "oneleader.locks.lock",
     "Lock": "oneleader.locks.lock",
     "LockLostError": "oneleader.locks.lock",
     "Node": "oneleader.runtime.node",
+    "NodeFailedError": "oneleader.runtime.node",
     "Once": "oneleader.locks.jobs",
+    "Term": "oneleader.runtime.term",
     "TlsFiles": "oneleader.runtime.transport.tls",
     "UnavailableError": "oneleader.runtime.coordination.service",
 }

@@ -565,7 +565,7 @@ def _find_unused_settings(settings: Settings, records: bool, has_services: bool)
     """Return a warning for each setting that `open_node` does not act on by itself."""
     handled = {"http": has_services, "locks": has_services, "trace": records}
     return [
-        f"`open_node` ignores the setting `{key}`; use `run_node`, which applies it"
+        f"`open_node` ignores the setting `{key}`; use `AsyncElection` or `run_node`, which apply it"
         for key, is_handled in handled.items()
         if getattr(settings.config, key) and not is_handled
     ]

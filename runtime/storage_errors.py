@@ -55,7 +55,8 @@ def translate_read_errors(path: Path) -> Iterator[None]:
         if code in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
             raise StorageInUseError(
                 f"{path} is in use: it is locked by another process, or by another node in this process. Stop "
-                "the other node, or give each node its own `state` path."
+                "the other node, or give each node its own `state` path. To share a node among worker processes, use "
+                "the `Election` or `AsyncElection` that the package exports."
             ) from error
         if code == sqlite3.SQLITE_NOTADB:
             raise ForeignStateError(

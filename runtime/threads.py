@@ -19,16 +19,25 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent import futures
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
-from oneleader.runtime.at_work import run_node
 from oneleader.runtime.config import Settings
 from oneleader.runtime.http import metrics_answer
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
+from oneleader.runtime.standby import NodeRunner
 from oneleader.runtime.term import Term
 
 Result = TypeVar("Result")
+
+
+def check_not_forked(pid: int | None) -> None:
+    """Raise `RuntimeError` if an election was started in the process `pid`, and this is another one."""
+    if pid not in (None, os.getpid()):
+        raise RuntimeError(
+            f"this election was started in process {pid} before a fork, and its node runs only there. Start it after "
+            "the fork: in the application's startup handler, or in gunicorn's `post_fork` hook"
+        )
 
 
 class Leading:
@@ -56,7 +65,7 @@ class Leading:
         self._lost.wait(seconds)
         return self.leads()
 
-    async def _hold(self, node: Node) -> None:
+    async def _hold(self, node: Node | NodeRunner) -> None:
         """Hold a term in the node's thread until the caller's block ends or leadership is lost."""
         async for term in node.leadership():
             self._term = term
@@ -78,21 +87,27 @@ class Election:
         process: The generated process type to run.
     """
 
+    _stands_by = False
+
     def __init__(self, settings: Settings, process: Process[Any, Any]) -> None:
         self._settings = settings
-        self._process = process
+        self._runner = NodeRunner(settings, process, stands_by=self._stands_by)
         self._pid: int | None = None
         self._settled = threading.Event()
         self._error: BaseException | None = None
-        self._running: tuple[Node, asyncio.AbstractEventLoop] | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None
         self._stop = asyncio.Event()
-        self._thread = threading.Thread(target=self._run, name=f"oneleader {settings.me}", daemon=True)
+        self._thread: threading.Thread | None = None
 
     def start(self) -> None:
         """Start the node and wait until it is running. This raises the same exceptions as `open_node`."""
+        check_not_forked(self._pid)
+        if self._thread is not None:
+            raise RuntimeError("an election can be started only once; create a new one")
         if self._settings.config.http is not None:
             metrics_answer()
         self._pid = os.getpid()
+        self._thread = threading.Thread(target=self._run, name=f"oneleader {self._settings.me}", daemon=True)
         self._thread.start()
         self._settled.wait()
         if self._error is not None:
@@ -100,12 +115,12 @@ class Election:
 
     def close(self) -> None:
         """Stop the node, so that another one takes over quickly."""
-        if self._running is not None and self._pid == os.getpid():
+        if (loop := self._loop) is not None and self._thread is not None and self._pid == os.getpid():
             with contextlib.suppress(RuntimeError):  # another thread has just closed it
-                self._running[1].call_soon_threadsafe(self._stop.set)
+                loop.call_soon_threadsafe(self._stop.set)
             self._thread.join()
 
-    def __enter__(self) -> Election:
+    def __enter__(self) -> Self:
         self.start()
         return self
 
@@ -114,10 +129,10 @@ class Election:
 
     def token(self) -> int | None:
         """Return the fencing token if this node's leadership is confirmed right now, otherwise None."""
-        self._check_not_forked()
-        if self._running is None:
+        check_not_forked(self._pid)
+        if (node := self._runner.node) is None:
             return None
-        replica = self._running[0].replica
+        replica = node.replica
         while True:  # retry if the token changed between the two reads
             token, until = replica.token, replica.leads_until()
             if replica.token == token:
@@ -130,13 +145,15 @@ class Election:
             function: Receives the `Node` as its only argument.
 
         Raises:
-            NodeFailedError: The node is not running.
+            NodeFailedError: The node is not running in this process.
         """
 
         async def invoke() -> Result:
-            return function(node)
+            if self._runner.node is None:
+                raise NodeFailedError(f"{self._settings.me} is not running in this process")
+            return function(self._runner.node)
 
-        node, loop = self._require_running()
+        loop = self._require_running()
         return asyncio.run_coroutine_threadsafe(invoke(), loop).result()
 
     @contextlib.contextmanager
@@ -147,18 +164,17 @@ class Election:
             TimeoutError: The host did not become leader within `timeout` seconds.
             NodeFailedError: The node has stopped permanently.
         """
-        node, _ = self._require_running()
         with self._lead(timeout) as leading:
             yield leading
-        if leading._term is not None and leading._term.resigned_immediately:
+        if (node := self._runner.node) is not None and leading._term is not None and leading._term.resigned_immediately:
             # The stack level skips this generator and contextlib.
             node.warn_immediate_return("leading.keep()", "election.call(Node.resign)", stacklevel=3)
 
     @contextlib.contextmanager
     def _lead(self, timeout: float | None) -> Iterator[Leading]:
-        node, loop = self._require_running()
+        loop = self._require_running()
         leading = Leading(self)
-        holding = asyncio.run_coroutine_threadsafe(leading._hold(node), loop)
+        holding = asyncio.run_coroutine_threadsafe(leading._hold(self._runner), loop)
         holding.add_done_callback(lambda _: leading._settled.set())
         try:
             if not leading._settled.wait(timeout):
@@ -173,18 +189,11 @@ class Election:
                 loop.call_soon_threadsafe(leading._done.set)
             futures.wait((holding,))
 
-    def _check_not_forked(self) -> None:
-        if self._pid not in (None, os.getpid()):
-            raise RuntimeError(
-                f"this Election was started in process {self._pid} before a fork, and its node runs only there. "
-                "Create and start it after the fork"
-            )
-
-    def _require_running(self) -> tuple[Node, asyncio.AbstractEventLoop]:
-        self._check_not_forked()
-        if self._running is None:
+    def _require_running(self) -> asyncio.AbstractEventLoop:
+        check_not_forked(self._pid)
+        if (loop := self._loop) is None:
             raise NodeFailedError(f"{self._settings.me} is not running")
-        return self._running
+        return loop
 
     # In the node's thread
 
@@ -194,12 +203,12 @@ class Election:
         except BaseException as problem:
             self._error = problem
         finally:
-            self._running = None
+            self._loop = None
             self._settled.set()
 
     async def _work(self) -> None:
-        async with run_node(self._settings, self._process) as node:
-            self._running = node, asyncio.get_running_loop()
+        async with self._runner.open():
+            self._loop = asyncio.get_running_loop()
             self._settled.set()
             await self._stop.wait()
 

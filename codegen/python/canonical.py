@@ -18,6 +18,9 @@ def format_module(text: str, own: Collection[str] = ()) -> str:
     module, lines = ast.parse(text), text.split("\n")
     imports = [node for node in module.body if isinstance(node, ast.Import | ast.ImportFrom)]
     names = {node.id for node in ast.walk(module) if isinstance(node, ast.Name)}
+    for statement in module.body:
+        if isinstance(statement, ast.Assign) and ast.unparse(statement.targets[0]) == "__all__":
+            names.update(ast.literal_eval(statement.value))
     if imports:
         first, last = imports[0].lineno, imports[-1].end_lineno or 0
         lines[first - 1 : last] = import_lines(imports, names, own)

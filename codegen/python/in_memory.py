@@ -32,7 +32,8 @@ def load_modules(protocol: Protocol, texts: Mapping[str, str]) -> Iterator[dict[
             if name == "__init__.py":
                 module.__path__ = []
             sys.modules[qualified_name] = module
-            exec(compile(texts[name], f"<{qualified_name}>", "exec", dont_inherit=True), module.__dict__)
+            if name != "__init__.py":  # Its exports would import the modules that are not loaded yet.
+                exec(compile(texts[name], f"<{qualified_name}>", "exec", dont_inherit=True), module.__dict__)
         yield {kind: modules[names["module"]] for kind, names in map_python_names(protocol).items()}
     finally:
         for name in set(sys.modules) - before:

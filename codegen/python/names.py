@@ -13,7 +13,7 @@ from oneleader.spec.types import EnumType, MapType, OptionType, Type
 
 OWN = frozenset(
     """now me everyone state msgspec annotations Literal TypeAlias Now State Step Turn
-    Timer Everyone Process Confirmation Impossible Message KINDS MESSAGES PROTOCOL SPEC_NAMES SPEC_SHA256 PROCESS
+    Timer Everyone Process Confirmation Given Impossible Message KINDS MESSAGES PROTOCOL SPEC_NAMES SPEC_SHA256 PROCESS
     natural optional_natural optional_within replaced within initial restarted start receive timeout leader
     is_quorum PREDECESSORS""".split()  # noqa: SIM905
 )
@@ -56,8 +56,14 @@ def attribute_name(name: str) -> str:
     return f"{name}_" if keyword.iskeyword(stem) or stem in STEP | FIELDS else name
 
 
-MODULES = frozenset({"messages", "runtime", "main", "run", "sys", "__init__", "__main__"})
-"""The names of a package's other modules, and the names that `__main__` uses."""
+EXPORTS = ("AsyncElection", "ConfigError", "Election", "Leading", "Node", "NodeFailedError", "Term")
+"""The names that a package exports at the top level."""
+
+MODULES = frozenset(
+    {"messages", "runtime", "main", "run", "sys", "__init__", "__main__", "BaseAsyncElection", "BaseElection", *EXPORTS}
+    | {"Any", "Process", "_PROCESSES"}
+)
+"""The names of a package's other modules, and the names that `__init__` and `__main__` use."""
 
 
 def module_name(kind: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from oneleader.codegen.python.canonical import format_module
 from oneleader.codegen.python.module import Module, generate_modules
-from oneleader.codegen.python.names import module_name
+from oneleader.codegen.python.names import EXPORTS, module_name
 from oneleader.codegen.python.predecessor import generate_predecessor_module
 from oneleader.codegen.python.quoting import escape_docstring, fill_docstring, source_name
 from oneleader.spec.protocol import Protocol
@@ -30,7 +30,7 @@ def generate_package(
         () if follows is None else (generate_predecessor_module(follows[0], runtime, side_by_side=follows[1]),)
     )
     modules = (
-        Module("__init__.py", _render_init(protocol)),
+        Module("__init__.py", _render_init(protocol, runtime)),
         Module("__main__.py", _render_main(protocol, runtime)),
         *generate_modules(protocol, runtime, follows=follows is not None),
         *predecessors,
@@ -39,15 +39,51 @@ def generate_package(
     return tuple(Module(module.name, format_module(module.text, first_party)) for module in modules)
 
 
-def _render_init(protocol: Protocol) -> str:
+def _render_init(protocol: Protocol, runtime: str) -> str:
     description = f": {escape_docstring(protocol.description).rstrip()}" if protocol.description else ""
     summary = fill_docstring(protocol.name + description, MAX_DOCSTRING_COLUMNS)
-    return f'"""{summary}\n\nGenerated from {source_name(protocol)} by Oneleader."""\n'
+    modules, listed = _list_processes(protocol)
+    return f'''"""{summary}
+
+Generated from {source_name(protocol)} by Oneleader."""
+
+from typing import Any
+
+from . import {", ".join(modules)}
+from {runtime}.process import Process
+from {runtime}.config import ConfigError
+from {runtime}.election import BaseAsyncElection, BaseElection
+from {runtime}.node import Node, NodeFailedError
+from {runtime}.term import Term
+from {runtime}.threads import Leading
+
+__all__ = [{", ".join(f'"{name}"' for name in EXPORTS)}]
+
+_PROCESSES: dict[str, Process[Any, Any]] = {{{listed}}}
+
+
+class AsyncElection(BaseAsyncElection):
+    """Run a node in the current event loop, configured by a TOML file, a mapping or environment variables."""
+
+    processes = _PROCESSES
+
+
+class Election(BaseElection):
+    """Run a node in a background thread, configured by a TOML file, a mapping or environment variables."""
+
+    processes = _PROCESSES
+'''
+
+
+def _list_processes(protocol: Protocol) -> tuple[list[str], str]:
+    """Return the modules of the process types, and the entries of a dictionary with the `PROCESS` of each."""
+    modules = [module_name(kind.name) for kind in protocol.kinds]
+    entries = (f'"{kind.name}": {module}.PROCESS' for kind, module in zip(protocol.kinds, modules, strict=True))
+    return modules, ", ".join(entries)
 
 
 def _render_main(protocol: Protocol, runtime: str) -> str:
-    modules = [module_name(kind.name) for kind in protocol.kinds]
-    listed = ", ".join(f'"{kind.name}": {module}.PROCESS' for kind, module in zip(protocol.kinds, modules, strict=True))
+    modules, listed = _list_processes(protocol)
     return f'''"""Run a node of {protocol.name}: python -m PACKAGE node.toml
 
 Generated from {source_name(protocol)} by Oneleader."""

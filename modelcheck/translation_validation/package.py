@@ -15,6 +15,15 @@ INIT = "__init__.py"
 MAIN = "__main__.py"
 PREDECESSOR = "predecessor.py"
 """The module that describes the spec this one upgrades. It is not involved in any step."""
+INIT_IMPORTS = {
+    "config": ("ConfigError",),
+    "election": ("BaseAsyncElection", "BaseElection"),
+    "node": ("Node", "NodeFailedError"),
+    "process": ("Process",),
+    "term": ("Term",),
+    "threads": ("Leading",),
+}
+"""The names that `__init__.py` imports from each runtime module."""
 
 
 def check_package(
@@ -25,13 +34,11 @@ def check_package(
     if sorted({*texts, INIT} - {MAIN, PREDECESSOR}) != sorted([*modules, MESSAGES, INIT]):
         yield f"unexpected set of files: {', '.join(sorted(texts))}"
     yield from (f"{file} is not read as UTF-8 by Python" for file, text in texts.items() if not _is_utf8(text))
-    if MAIN in texts:
-        listed = {kind.name: names[kind.name].module.removesuffix(".py") for kind in protocol.kinds}
-        if not _is_main(texts[MAIN], listed, runtime):
-            yield f"{MAIN} does more than run {', '.join(listed)} with {runtime}.main"
-    body = _parse_body(texts.get(INIT, ""))
-    if body is None or body:
-        yield f"{INIT} contains code"
+    listed = {kind.name: names[kind.name].module.removesuffix(".py") for kind in protocol.kinds}
+    if MAIN in texts and not _is_main(texts[MAIN], listed, runtime):
+        yield f"{MAIN} does more than run {', '.join(listed)} with {runtime}.main"
+    if _parse_body(texts.get(INIT, "")) != [] and not _is_init(texts[INIT], listed, runtime):
+        yield f"{INIT} contains code other than the expected exports"
     parameters = [name for message in protocol.messages for name, _ in message.parameters]
     for kind in protocol.kinds:
         given = names[kind.name]
@@ -76,26 +83,49 @@ def _strip_docstring(body: list[ast.stmt]) -> list[ast.stmt]:
 
 def _is_main(text: str, modules: Mapping[str, str], runtime: str) -> bool:
     """Return whether `__main__.py` runs the protocol's processes and does nothing else."""
-    body = _parse_body(text) or []
-    imports = [node for node in body if isinstance(node, ast.Import | ast.ImportFrom)]
-    for function in body:
-        if isinstance(function, ast.FunctionDef):
-            function.body = _strip_docstring(function.body)
-    run = "{" + ", ".join(f"{kind!r}: {module}.PROCESS" for kind, module in modules.items()) + "}"
     wanted = f"""
 def run() -> int:
-    return main({run})
+    return main({_format_processes(modules)})
 
 if __name__ == "__main__":
     sys.exit(run())
 """
+    return _is_module(text, [":sys:", f"{runtime}.main:main:", *(f".:{name}:" for name in modules.values())], wanted)
+
+
+def _is_init(text: str, modules: Mapping[str, str], runtime: str) -> bool:
+    """Return whether `__init__.py` exports the runtime's API for the protocol's processes and does nothing else."""
+    wanted = f"""
+__all__ = ["AsyncElection", "ConfigError", "Election", "Leading", "Node", "NodeFailedError", "Term"]
+_PROCESSES: dict[str, Process[Any, Any]] = {_format_processes(modules)}
+
+class AsyncElection(BaseAsyncElection):
+    processes = _PROCESSES
+
+class Election(BaseElection):
+    processes = _PROCESSES
+"""
+    imports = [f"{runtime}.{module}:{name}:" for module, listed in INIT_IMPORTS.items() for name in listed]
+    return _is_module(text, ["typing:Any:", *imports, *(f".:{name}:" for name in modules.values())], wanted)
+
+
+def _format_processes(modules: Mapping[str, str]) -> str:
+    return "{" + ", ".join(f"{kind!r}: {module}.PROCESS" for kind, module in modules.items()) + "}"
+
+
+def _is_module(text: str, expected_imports: list[str], wanted: str) -> bool:
+    """Return whether a module consists of the imports, each as `MODULE:NAME:ALIAS`, and then the code `wanted`."""
+    body = _parse_body(text) or []
+    imports = [node for node in body if isinstance(node, ast.Import | ast.ImportFrom)]
+    for definition in body:
+        if isinstance(definition, ast.FunctionDef | ast.ClassDef):
+            definition.body = _strip_docstring(definition.body)
     imported = sorted(
         f"{'.' * getattr(node, 'level', 0)}{getattr(node, 'module', None) or ''}:{one.name}:{one.asname or ''}"
         for node in imports
         for one in node.names
     )
-    expected = sorted([":sys:", f"{runtime}.main:main:", *(f".:{module}:" for module in modules.values())])
-    return imported == expected and _dump(body[len(imports) :]) == _dump(ast.parse(wanted).body)
+    return imported == sorted(expected_imports) and _dump(body[len(imports) :]) == _dump(ast.parse(wanted).body)
 
 
 def _dump(body: list[ast.stmt]) -> list[str]:

@@ -59,6 +59,7 @@ FINDERS: dict[str, Callable[[], object]] = {
     "curator": lambda: shutil.which("javac") and (JARS / "curator-recipes.jar").exists(),
     "etcd": EtcdServer.installed,
     "etcd-go-client": lambda: shutil.which("go") and (GO_SOURCES / "src/go.etcd.io/etcd/clientv3").exists(),
+    "gunicorn": lambda: find_spec("gunicorn"),
     "jdk": _programs("java", "javac"),
     "kubernetes": _programs("kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"),
     "mypyvy": lambda: os.environ.get("MYPYVY"),
