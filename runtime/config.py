@@ -24,6 +24,7 @@ from oneleader.runtime.durations import (
     parse_duration_range,
     resolve_timers,
 )
+from oneleader.runtime.given import GivenValue, GivenValues, bind_given, parse_given
 from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
 from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
@@ -99,6 +100,8 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The members to change to when the node reloads this file, if membership is dynamic."""
     lock: str | None = None
     """The name of the lock to hold. With it, `coordination` is an ordinary URL of the service: `redis://cache/0`."""
+    given: dict[str, dict[str, GivenValue]] = {}
+    """The value of each `given` constant of the spec, for every member."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
@@ -126,6 +129,7 @@ class Settings(msgspec.Struct, frozen=True):
     """The longest lease that this node grants as leader, in seconds."""
     founders: frozenset[int] = frozenset()
     """The numbers of the initial members of this node's type, if membership is dynamic."""
+    given: GivenValues = {}
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:
@@ -157,7 +161,7 @@ class Settings(msgspec.Struct, frozen=True):
 
 
 def _describe_members(settings: Settings) -> str:
-    parts: list[str] = []
+    parts = [f"{constant} {' '.join(map(str, values.values()))}" for constant, values in settings.given.items()]
     if isinstance(settings.me, HostName):
         parts.insert(0, f"members {' '.join(map(str, sorted(settings.addresses)))}")
     text = " and ".join(parts)
@@ -346,8 +350,9 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     own_timers, lease, longest = timers[me.kind], _lease_seconds(timers), _parse_longest_lease(config)
     if founders:
         sizes[me.kind] = 1 + max(*founders, *(name.number for name in addresses if name.kind == me.kind))
-    settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders)
-    warnings += warn_about_sole_member(kinds[me.kind], settings.everyone)
+    given = parse_given(config.given, names, kinds)
+    settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders, given)
+    warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
     return msgspec.structs.replace(settings, warnings=tuple(warnings))
 
 
@@ -427,6 +432,8 @@ def _validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[s
     process = kinds[me.kind]
     if config.founders or config.wanted_members:
         raise ConfigError("a client of a lock service has no members; remove `founders` and `wanted-members`")
+    if config.given or process.given:
+        raise ConfigError("given: a client of a lock service has no peers with which to agree on `given` constants")
     if SERVICE.kind not in kinds or LEASE not in kinds[SERVICE.kind].timers:
         raise ConfigError(
             f"coordination: {process.protocol} cannot use a lock service, because its spec has no "

@@ -33,6 +33,7 @@ from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.counters import LeadershipTime
 from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
+from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
 from oneleader.runtime.peer_registry import PeerRegistry, StateReplacedError
@@ -436,6 +437,7 @@ async def open_node(
     loop = asyncio.get_running_loop()
     random = Random(SystemRandom().getrandbits(128))
     config, me = settings.config, settings.me
+    process = bind_given(process, settings.given, me)
     failed: asyncio.Future[None] = loop.create_future()
     probes: set[asyncio.Task[None]] = set()
 

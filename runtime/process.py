@@ -71,6 +71,14 @@ Named = str | tuple[str, str | None]
 
 
 @dataclass(frozen=True)
+class Given:
+    """The values that a `given` constant may have, and whether they must differ between processes."""
+
+    values: type[bool] | range | frozenset[str]
+    distinct: bool = False
+
+
+@dataclass(frozen=True)
 class Predecessor:
     """An earlier spec that this process's spec replaces, in the same cluster and with the same state files."""
 
@@ -154,6 +162,8 @@ class Process(Generic[StateT, MessageT]):
     """
 
     predecessor: Predecessor | None = None
+    given: Mapping[str, Given] = field(default_factory=dict)
+    """The variables that are configured constants. `initial` leaves placeholders in them for `bind_given`."""
 
     @property
     def spec(self) -> tuple[str, ...]:

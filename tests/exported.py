@@ -12,8 +12,12 @@ from tests.paths import ROOT
 
 ORACLES = Path(__file__).parent / "oracles"
 SHIPPED = ROOT / "spec" / "protocols"
-UNTIMED = [path for path in sorted(SHIPPED.glob("*.elect")) if "\ntimed" not in path.read_text(encoding="utf-8")]
-"""The shipped specs in which no time passes. Of the others `lease` is held against Rumur."""
+UNTIMED = [
+    path
+    for path in sorted(SHIPPED.glob("*.elect"))
+    if "\ntimed" not in path.read_text(encoding="utf-8") and path.stem != "priority"
+]
+"""The untimed built-in specs, except `priority`, whose `given` constant the exporters reject."""
 
 BAG = """
 protocol bag

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import chain, count
 
 from oneleader.codegen.python.module import Module
+from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
 from oneleader.spec.founders import find_founder_variables, kind_of
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
+from oneleader.spec.types import BoolType, EnumType, IntType
 
 DEFAULT_REPLICAS = 3
 """The number of processes to deploy of a type that is not a singleton."""
@@ -62,6 +65,8 @@ class Deployment:
     timers: tuple[Timer, ...]
     founders: str
     """The list of initial members as text, or an empty string if membership is fixed."""
+    given: tuple[str, ...]
+    """A line of TOML with example values for each `given` constant."""
     port: int = PORT
     http_port: int = HTTP_PORT
 
@@ -83,11 +88,37 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
         if group.kind == kind_of(declared)
     ]
     founders = f"[{', '.join(names)}]" if names else ""
-    context = vars(Deployment(app, wheel.name, wheel.package, groups, f"{groups[0].kind}1", tuple(timers), founders))
+    me, given = f"{groups[0].kind}1", _format_given(protocol, groups)
+    context = vars(Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given))
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))
         for name, template in FILES.items()
     )
+
+
+def _format_given(protocol: Protocol, groups: tuple[Group, ...]) -> tuple[str, ...]:
+    entries: dict[str, list[str]] = {}
+    for kind, group in zip(protocol.kinds, groups, strict=True):
+        for constant in (variable for variable in kind.variables if variable.given):
+            entries.setdefault(attribute_name(constant.name), []).extend(
+                f"{kind.name}{index + 1} = {json.dumps(_choose_example(constant, index))}"
+                for index in range(group.count)
+            )
+    return tuple(f"given.{name} = {{ {', '.join(values)} }}" for name, values in entries.items())
+
+
+def _choose_example(constant: Variable, index: int) -> bool | int | str:
+    """Return a value of a `given` constant for the process `index`. Values differ only if they must."""
+    offset = index if constant.given is GivenConstraint.DISTINCT else 0
+    match constant.type:
+        case BoolType():
+            return bool(offset)
+        case EnumType(values):
+            return values[offset % len(values)]
+        case IntType(low, _):
+            return low + offset
+        case _:
+            return offset
 
 
 def _format_duration(low: int, high: int) -> str:

@@ -34,12 +34,13 @@ from oneleader.codegen.python.values import (
 )
 from oneleader.codegen.templates import create_environment, format_stacked
 from oneleader.spec.environment import StateLoss, find_state_losses
-from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.identity import spec_names
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.protocol import (
     Apply,
     Definition,
+    GivenConstraint,
     Leader,
     Message,
     OnAction,
@@ -51,7 +52,8 @@ from oneleader.spec.protocol import (
     Protocol,
     Reset,
 )
-from oneleader.spec.types import EnumType, MapType, ProcessType, SetType
+from oneleader.spec.protocol import Variable as DeclaredVariable
+from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 
 TEMPLATES = create_environment("oneleader.codegen.python")
 
@@ -99,10 +101,11 @@ def generate_modules(protocol: Protocol, runtime: str, *, follows: bool = False)
             )
         for choice in handler.choices:
             raise UnsupportedConstructError(f"nondeterministic choices (line {choice.span.line})")
-    for kind in protocol.kinds:
-        for variable in kind.variables:
-            if variable.given is not None:
-                raise UnsupportedConstructError(f"`given` constants (`{variable.name}`)")
+    if (constant := find_given_constant(protocol)) is not None and (follows or find_founder_variables(protocol)):
+        feature = "--upgrades" if follows else "`founders`"
+        raise UnsupportedConstructError(
+            f"`given` constants together with {feature} (`{constant.name}`, line {constant.span.line})"
+        )
     enums = enum_names(protocol)
     messages = TEMPLATES.get_template("messages.py.j2").render(vars(build_messages_module(protocol, enums)))
     modules = [Module("messages.py", messages)]
@@ -112,6 +115,11 @@ def generate_modules(protocol: Protocol, runtime: str, *, follows: bool = False)
         )
         modules.append(Module(f"{module_name(kind.name)}.py", text))
     return tuple(modules)
+
+
+def find_given_constant(protocol: Protocol) -> DeclaredVariable | None:
+    """Return the first `given` constant of a protocol, if it has any."""
+    return next((variable for kind in protocol.kinds for variable in kind.variables if variable.given), None)
 
 
 def _validate_names(protocol: Protocol) -> None:
@@ -244,7 +252,11 @@ def _build_variables(kind: ProcessKind, enums: Mapping[EnumType, str]) -> Iterat
         elif variable.founders:
             initial = f'everyone["{FOUNDERS}"]'
         yield Variable(
-            attribute_name(variable.name), format_annotation(of, enums.__getitem__), initial, variable.durable
+            attribute_name(variable.name),
+            format_annotation(of, enums.__getitem__),
+            initial,
+            variable.durable,
+            variable.given is not None,
         )
 
 
@@ -271,10 +283,17 @@ def _build_tables(kind: ProcessKind, received: Iterable[Message], functions: Fun
         timers={
             timer.name: f'Timer("{timer.name}", {timer.low / 1000!r}, {timer.high / 1000!r})' for timer in kind.timers
         },
+        given={attribute_name(variable.name): _format_given(variable) for variable in kind.variables if variable.given},
         arguments=_format_accepted_arguments(functions),
         inputs={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is OnInput},
         actions={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is OnAction},
     )
+
+
+def _format_given(constant: DeclaredVariable) -> str:
+    """Return the source that describes the values of a `given` constant. A `nat` has the range of a TOML integer."""
+    values = "range(2**63)" if isinstance(constant.type, NatType) else format_accepted_values(constant.type)[1:-2]
+    return f"Given({values}, distinct={constant.given is GivenConstraint.DISTINCT})"
 
 
 def _format_accepted_arguments(functions: FunctionNames) -> dict[str, str]:

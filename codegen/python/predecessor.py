@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from oneleader.codegen.python.expressions import Names, UnsupportedConstructError, translate_expression
-from oneleader.codegen.python.module import TEMPLATES, Module
+from oneleader.codegen.python.module import TEMPLATES, Module, find_given_constant
 from oneleader.codegen.python.names import attribute_name, to_camel_case
 from oneleader.codegen.python.quoting import source_name
 from oneleader.codegen.python.template_values import Variable
@@ -41,6 +41,8 @@ def generate_predecessor_module(going: SpecChange, runtime: str, *, side_by_side
     Raise `UnsupportedConstructError` if the migration is unsupported.
     """
     old, new = going.old, going.new
+    if (constant := find_given_constant(old)) is not None:
+        raise UnsupportedConstructError(f"--upgrades from a spec with `given` constants (`{constant.name}`)")
     specs = " and ".join(dict.fromkeys(map(source_name, (old, new))))
     text = TEMPLATES.get_template(f"{FILE}.j2").render(
         old=old.name,

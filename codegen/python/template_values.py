@@ -16,6 +16,7 @@ class Variable:
     type: str
     initial: str = ""
     is_durable: bool = False
+    is_given: bool = False
 
 
 @dataclass(frozen=True)
@@ -86,6 +87,7 @@ class Tables:
     receives: Mapping[str, str]
     names: Mapping[str, str]
     timers: Mapping[str, str]
+    given: Mapping[str, str]
     arguments: Mapping[str, str]
     inputs: Mapping[str, str]
     actions: Mapping[str, str]

@@ -165,6 +165,8 @@ def read_traces(texts: Iterable[tuple[str, bytes]], protocol: Protocol, other: P
     histories: dict[Name, History] = {}
     first: Header | None = None
     for file, text in texts:
+        if any(variable.given for spec, _ in specs for kind in spec.kinds for variable in kind.variables):
+            raise InvalidTraceError(file, 1, "traces of a spec with `given` constants cannot be validated")
         header, history = _parse_history(file, text, specs)
         if first is None:
             first = header

@@ -230,7 +230,10 @@ def build_quorum_goals(both: PreState, some: Symbolic) -> list[Goal]:
 
 
 def build_restart_goals(both: PreState) -> list[Goal]:
-    """Return the goals that a restart keeps exactly the durable variables, and that initial values are correct."""
+    """Return the goals that a restart keeps exactly the durable variables and constants, and initial values are right.
+
+    The initial value of a `given` constant is a placeholder, which the runtime replaces with the configured one.
+    """
     setting, kind = both.module.setting, both.module.kind
     goals: list[Goal] = []
     for function, is_new in (("restarted", False), ("initial", True)):
@@ -244,7 +247,7 @@ def build_restart_goals(both: PreState) -> list[Goal]:
             variable = setting.kinds[kind].variable(name)
             wanted = (
                 both.begun.values[name]
-                if variable.durable and not is_new
+                if variable.survives(disk_loss=False) and not is_new
                 else make_founders_set(kind_of(variable))
                 if variable.founders
                 else from_constant(variable.initial, variable.type)

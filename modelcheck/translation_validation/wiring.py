@@ -11,7 +11,7 @@ from oneleader.modelcheck.translation_validation.source import Source, fields_of
 from oneleader.spec.identity import spec_names
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import FaultKind, OnInput, ProcessKind, Protocol, Reset
+from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -192,6 +192,8 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
     for variable in kind.variables:
         if variable.founders:
             wanted.setdefault("founders", repr(python[variable.name]))
+    if given := ", ".join(f"{python[v.name]!r}: {_format_given(v)}" for v in kind.variables if v.given is not None):
+        wanted["given"] = f"{{{given}}}"
     leader = protocol.leader
     if leader is not None and leader.kind == kind.name and leader.confirmed_by is not None:
         confirmed = leader.confirmed_by
@@ -223,6 +225,12 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         if functions:
             wanted[group] = "{" + ", ".join(f"{said!r}: {called}" for said, called in functions.items()) + "}"
     return wanted
+
+
+def _format_given(constant: Variable) -> str:
+    """Return the source text that describes the values of a `given` constant."""
+    values = "(range(2**63),)" if isinstance(constant.type, NatType) else _format_accepted_values(constant.type)
+    return f"Given{values.removesuffix(')')} distinct={constant.given is GivenConstraint.DISTINCT})"
 
 
 def _format_accepted_values(of: Type) -> str:
@@ -273,7 +281,7 @@ def _check_constant(constants: Mapping[str, ast.expr], name: str, wanted: str) -
 
 
 RUNTIME = {
-    "process": ("Confirmation", "Everyone", "Process", "Timer"),
+    "process": ("Confirmation", "Everyone", "Given", "Process", "Timer"),
     "steps": ("Impossible", "Step", "Turn", "natural", "optional_natural", "optional_within", "replaced", "within"),
 }
 """The names that a generated module may import from each runtime module."""

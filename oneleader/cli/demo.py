@@ -11,7 +11,7 @@ from pathlib import Path
 from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, read
-from oneleader.cli.generate import emit
+from oneleader.cli.generate import emit, reject_given_constants
 from oneleader.cli.options.nodes import DemoOptions
 from oneleader.cli.preflight import print_warnings
 from oneleader.cli.terminal import unwrap_stream
@@ -44,6 +44,7 @@ def run(request: DemoOptions) -> None:
         fail(f"--script: {error}")
     print_warnings(protocol, request.spec or DEFAULT)
     changes = bool(find_founder_variables(protocol))
+    reject_given_constants(protocol, "demo")
     files = emit(protocol, PACKAGE).files
     with (
         exit_on_error("the demo's temporary directory"),

@@ -13,7 +13,7 @@ from click.exceptions import Exit
 from oneleader.cli.console import fail, handle_output_errors, read, save_trace, show_trace, write
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.formats import CHART
-from oneleader.cli.generate import emit
+from oneleader.cli.generate import emit, reject_given_constants
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
@@ -52,6 +52,7 @@ WORLDLY = {
 def run(request: SimulateOptions) -> None:
     """Run the simulation, and exit with status 1 if a run fails."""
     protocol = read(request.spec)
+    reject_given_constants(protocol, "simulate")
     mixed = with_other(request.upgrades, request.begin, protocol)
     world = build_world(protocol, request, mixed)
     jobs = request.jobs if request.jobs is not None else os.cpu_count() or 1

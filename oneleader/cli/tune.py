@@ -17,7 +17,7 @@ from click.exceptions import Exit
 from oneleader import format_install_command
 from oneleader.cli.console import fail, handle_output_errors, read, write, write_bytes
 from oneleader.cli.distribution import exit_on_cluster_error
-from oneleader.cli.generate import EXIT_UNKNOWN, emit
+from oneleader.cli.generate import EXIT_UNKNOWN, emit, reject_given_constants
 from oneleader.cli.options.nodes import TuneOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
@@ -70,6 +70,7 @@ def _tune(
 ) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
+    reject_given_constants(protocol, "tune")
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
     start_time = time.monotonic()
     try:

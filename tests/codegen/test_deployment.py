@@ -93,8 +93,10 @@ def test_example_config_is_valid(change: Any, tmp_path: Path) -> None:
 def test_the_example_has_every_setting_with_its_default() -> None:
     shown = tomllib.loads(_uncommented(RAFT["node.example.toml"]))
     changing = tomllib.loads(_uncommented(files("production_members")["node.example.toml"]))
+    constants = tomllib.loads(files("priority")["node.example.toml"])
     # What stands instead of members stands in a sentence.
-    assert set(changing) | {"coordination", "lock"} == {field.encode_name for field in msgspec.structs.fields(Config)}
+    keys = {*changing, *constants, "coordination", "lock"}
+    assert keys == {field.encode_name for field in msgspec.structs.fields(Config)}
     assert set(shown) == set(changing) - {"founders", "wanted-members"}
     assert (shown["hints"], shown["insecure"]) == (True, False)
     for timer in PROCESS.timers.values():

@@ -1,4 +1,4 @@
-"""What begins in several ways has no export and no node: each says so by name, and none leaves it out."""
+"""The TLA+ and Murphi exports reject `given` constants by name."""
 
 from __future__ import annotations
 
@@ -23,11 +23,14 @@ check small: 2 nodes
 """
 
 
-def test_exporters_and_generator_reject_given_constants() -> None:
+def test_exporters_reject_given_constants() -> None:
     protocol = check(Source("p", TEXT))[0]
     model = build_models(protocol, protocol.checks[0], Options())[0]
     for export in (export_tla, export_murphi):
         with pytest.raises(InexpressibleError, match="`rank` cannot be exported"):
             export(model)
+
+
+def test_generator_rejects_given_constants_in_an_upgrade() -> None:
     with pytest.raises(UnsupportedConstructError, match="`rank`"):
-        generate_modules(protocol, "runtime")
+        generate_modules(check(Source("p", TEXT))[0], "runtime", follows=True)

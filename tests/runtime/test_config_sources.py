@@ -60,6 +60,7 @@ def test_settings_of_expands_the_node_name():
         ({"MEMBERS": "web-1.a:1,web-1.b:1"}, "web-1 is listed twice"),
         ({"MEMBERS": "web-1=a:1,../b=b:1"}, "invalid node name '../b'"),
         ({"MEMBERS": "web-1=a:1,node2=b:1"}, "invalid node name 'web-1'"),
+        ({"GIVEN_PRIORITY": "web-1=1"}, "no such `given` constant"),
     ],
 )
 def test_invalid_variables_are_rejected(set_variables, variables, message):

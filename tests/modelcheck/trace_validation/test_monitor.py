@@ -35,8 +35,9 @@ def runs(protocol: Protocol, processes: Processes, of: World, seeds: range) -> I
 
 
 @pytest.mark.slow_except("curator_selector", "patroni", "raft", "redis_lock", "shedlock")
-@pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", [path for path in SHIPPED if path.stem != "priority"], ids=lambda path: path.stem)
 def test_correct_protocol_steps_conform_to_model(path: Path) -> None:
+    """The simulator does not support `priority`, which has a `given` constant."""
     protocol = protocol_at(path)
     with load_processes(protocol, texts_of(protocol)) as processes:
         for one in runs(protocol, processes, world(protocol), range(8)):
