@@ -1,0 +1,37 @@
+"""The programs and settings in the deployment guide."""
+
+import os
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from oneleader import Election
+from tests.docs.markdown import blocks
+from tests.paths import ROOT
+from tests.support.ports import free_ports
+
+FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-to/deploy.md")}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("program", ["service.py", "threaded.py"])
+def test_program_leads_a_cluster_of_one(program, tmp_path):
+    (port,) = free_ports(1)
+    (tmp_path / "node.toml").write_text(FILES["node.toml"].partition("node2")[0].replace("7101", str(port)))
+    command = [sys.executable, "-u", "-c", FILES[program], "node1"]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            assert "fencing token" in process.stdout.readline()
+        finally:
+            process.kill()
+
+
+def test_statefulset_pod_finds_its_own_files(monkeypatch):
+    monkeypatch.setattr(socket, "gethostname", lambda: "web-2")
+    for line in FILES["node.env"].splitlines():
+        monkeypatch.setenv(*line.split("="))
+    config = Election().settings.config
+    assert (config.state, config.tls.key) == ("/data/web-2.state", "/tls/web-2.key")
