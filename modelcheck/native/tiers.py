@@ -25,8 +25,8 @@ from oneleader.modelcheck.native.build import (
 )
 from oneleader.modelcheck.native.program import Program
 
-OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 1.5}
-"""How long searches run before each level is compiled. That is roughly what its compilation costs."""
+OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 5.0}
+"""How long searches run before each level is compiled. By then, it would have saved about its compilation time."""
 
 
 @dataclass(frozen=True)
