@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
+from functools import cached_property, lru_cache, partial
 from itertools import product
 
 from oneleader.modelcheck.proof.bmc.unroll import iter_relation_entries
@@ -35,6 +35,7 @@ class ClaimEvaluator:
         self.claims = invariant.claims
         self.speller = Grounder(setting)
         self._formulas: dict[str, Term] = {}
+        self._encode_state = lru_cache(maxsize=2)(partial(_encode_state, setting, self.speller))
 
     @cached_property
     def standard(self) -> dict[str, CheckedProperty]:
@@ -84,12 +85,8 @@ class ClaimEvaluator:
     def _formula_holds(self, claim: Claim, state: State) -> bool:
         if claim.name not in self._formulas:
             self._formulas[claim.name] = self.speller.ground(claim.holds(base_view(self.setting)))
-        entries = entries_by_relation(self.setting, self.speller, state)
+        entries, cells = self._encode_state(state)
         formula = self.speller.without_quantifiers(self._formulas[claim.name], entries)
-        cells = {
-            cell_name(symbol, BEFORE, places): raw
-            for (symbol, places), raw in state_to_cells(self.setting, state).items()
-        }
         ends = {(link.sender, link.receiver): len(link.queue) for link in state.links}
 
         def read(name: str, _: str) -> Raw:
@@ -100,6 +97,12 @@ class ClaimEvaluator:
             return cells[name]
 
         return bool(evaluate_ground_term(_expand_relations(formula, entries), read))
+
+
+def _encode_state(setting: Setting, speller: Grounder, state: State) -> tuple[dict[str, list[Entry]], dict[str, Raw]]:
+    """Return the entries of a state's relations, and the values of its cells."""
+    cells = {cell_name(symbol, BEFORE, places): raw for (symbol, places), raw in state_to_cells(setting, state).items()}
+    return entries_by_relation(setting, speller, state), cells
 
 
 def as_property(claim: Claim) -> Property:
