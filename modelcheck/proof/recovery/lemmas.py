@@ -103,34 +103,39 @@ def _drop_implied(
         return Goal(claim.name, claim.text, claim.holds(base_view(setting)))
 
     hypotheses, remaining = [to_goal(claim) for claim in known], []
-    for lemma in lemmas:
-        obligation = Obligation("implied", "the lemma is implied", tuple(hypotheses), None, (to_goal(lemma),))
-        if _find_unproved(setting, obligation, {lemma.name}):
-            remaining.append(lemma)
-            hypotheses += [to_goal(lemma)] if keeps_earlier else []
+    texts: dict[object, str] = {}
+    for batch in [[lemma] for lemma in lemmas] if keeps_earlier else [list(lemmas)]:
+        obligation = Obligation("implied", "the lemma is implied", tuple(hypotheses), None, tuple(map(to_goal, batch)))
+        unproved = _find_unproved(setting, obligation, {lemma.name for lemma in batch}, texts)
+        remaining += [lemma for lemma in batch if lemma.name in unproved]
+        hypotheses += [goal for goal in obligation.goals if goal.name in unproved]
     return remaining
 
 
 def _run_houdini(setting: Setting, invariant: Invariant, lemmas: list[Claim]) -> list[Claim]:
     """Return the largest subset of the lemmas that is inductive relative to the invariant."""
+    texts: dict[object, str] = {}
     while lemmas:
         names = {lemma.name for lemma in lemmas}
         extended = replace(invariant, clauses=(*invariant.clauses, *lemmas))
         for obligation in build_obligations(setting, extended):
-            names -= _find_unproved(setting, obligation, names)
+            names -= _find_unproved(setting, obligation, names, texts)
         if len(names) == len(lemmas):
             break
         lemmas = [lemma for lemma in lemmas if lemma.name in names]
     return lemmas
 
 
-def _find_unproved(setting: Setting, obligation: Obligation, names: Collection[str]) -> set[str]:
+def _find_unproved(
+    setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
+) -> set[str]:
+    """Return the named goals that are not proved. `texts` caches the rendered hypotheses of one setting."""
     goals = [goal.name for goal in obligation.goals if goal.name in names]
     if not goals:
         return set()
     with open_z3_pool(1) as pool:
         answers = pool.submit(
-            z3_answers, render_obligation(setting, obligation, {}, only=goals), QUERY_SECONDS
+            z3_answers, render_obligation(setting, obligation, {}, texts, only=goals), QUERY_SECONDS
         ).result()
     if len(answers) != len(goals):
         return set(goals)
