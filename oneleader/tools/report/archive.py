@@ -13,6 +13,8 @@ import tarfile
 from pathlib import Path
 
 ENDING = ".tar.xz"
+XZ_PRESET = 3
+"""Higher presets take several times as long, and shrink a report by about 3%."""
 MOST_BYTES, MOST_FILES = 2**28, 100_000
 """The limits on the uncompressed size and on the number of files in an archive."""
 PLAIN = re.compile(r"[A-Za-z0-9_.][A-Za-z0-9_. -]*")
@@ -27,7 +29,7 @@ def pack_directory(folder: Path, name: str) -> bytes:
     """Archive all files in `folder` under the directory `name`, without owners or timestamps."""
     buffer = io.BytesIO()
     with (
-        lzma.open(buffer, "wb", preset=6) as compressed,
+        lzma.open(buffer, "wb", preset=XZ_PRESET) as compressed,
         tarfile.open(fileobj=compressed, mode="w", format=tarfile.PAX_FORMAT) as archive,
     ):
         for path in sorted(path for path in folder.rglob("*") if path.is_file()):
