@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import signal
 import sys
@@ -18,6 +19,7 @@ from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Progress
+from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED, limit_optimization
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options, Watch, describe_sizes
@@ -58,9 +60,11 @@ def run(request: UpgradeOptions) -> None:
 def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions) -> None:
     names = choose_display_names(str(request.old), str(request.new))
     options = Options(
-        Limits(memory_bytes=get_default_memory_limit(), seconds=request.seconds or 0.0), kept=request.resume
+        Limits(os.cpu_count() or 1, get_default_memory_limit(), request.seconds or 0.0), kept=request.resume
     )
-    with exit_on_error(), progress_line(request.progress) as show_progress:
+    # Within the default bounds, the searches are shorter than an optimizing compilation.
+    level = QUICKLY_COMPILED if request.within is None else OPTIMISED
+    with exit_on_error(), limit_optimization(level), progress_line(request.progress) as show_progress:
         if request.save is not None:
             saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
             write(
