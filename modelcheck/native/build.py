@@ -102,6 +102,14 @@ def _describe_cpu() -> str:
     return platform.machine() + flags
 
 
+def identify_compilers() -> tuple[str, ...]:
+    """Return a value that changes when a candidate compiler or its options change. It is empty if there is none."""
+    try:
+        return tuple(map(_identify_compiler, find_compilers()))
+    except (CompilerNotFoundError, OSError):
+        return ()
+
+
 def _identify_compiler(command: tuple[str, ...]) -> str:
     """Return a string that changes when the compiler is replaced."""
     status = Path(command[0]).resolve().stat()

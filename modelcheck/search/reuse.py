@@ -1,4 +1,4 @@
-"""Reuse an exploration that held in an earlier run of the same code, with the same model and options.
+"""Reuse an exploration that held in an earlier run with the same code, tools, model and options.
 
 Violations and unknown results are never stored, so they always come from a new search.
 """
@@ -11,18 +11,21 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
+from importlib import metadata
 from pathlib import Path
 
-from oneleader import IMPORT_TIME, modelcheck, spec
+from oneleader import IMPORT_TIME, __version__, modelcheck, spec
 from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE, load_entry, store_entry
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 from oneleader.modelcheck.liveness.check import limit_of
-from oneleader.modelcheck.search.no_compiler import has_compiler
+from oneleader.modelcheck.native.build import identify_compilers
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
 
 REUSE_REMARK = f"reusing the results of an identical earlier check; to search again, set {REUSE_VARIABLE}=0"
 SOURCE_SUFFIXES = (".py", ".c", ".h", ".lark")
+TRUSTED_PACKAGES = ("networkx", "numpy", "z3-solver")
+"""The dependencies that take part in deciding a property, so that fixing a bug in one could change a verdict."""
 
 
 def reuse_or_explore(
@@ -31,7 +34,7 @@ def reuse_or_explore(
     """Return the stored exploration of a model, or call `explore()`. `options` must hold all of its other inputs."""
     if not _is_code_unchanged():
         return explore()
-    key = digest(("exploration", _digest_code(), sys.version, has_compiler(), model, options))
+    key = digest(("exploration", _digest_code(), _list_versions(), identify_compilers(), model, options))
     shared = (model, model.protocol, *model.protocol.properties)
     if (text := load_entry(key)) is not None:
         if remarked is not None:
@@ -43,6 +46,15 @@ def reuse_or_explore(
         with suppress(TypeError, RecursionError):
             store_entry(key, json.dumps(serialize(exploration, shared), separators=(",", ":")))
     return exploration
+
+
+@cache
+def _list_versions() -> tuple[str, ...]:
+    versions = [__version__, sys.version]
+    for package in TRUSTED_PACKAGES:
+        with suppress(metadata.PackageNotFoundError):
+            versions.append(f"{package} {metadata.version(package)}")
+    return tuple(versions)
 
 
 def _is_code_unchanged() -> bool:

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import math
+import shlex
+from importlib import metadata
 
 import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.native.build import find_compilers
 from oneleader.modelcheck.search import checks, reuse
 from tests.support.commands import run_cli
 
@@ -23,6 +26,19 @@ safety few_are_ready: size({n in node if n.ready}) <= 3
 recovers all_get_ready: forall n in node: n.ready
 
 check quick: 3 nodes
+"""
+
+COUNTER = """protocol counter
+
+process node:
+    count: nat = 0
+
+action increment:
+    count := count + 1
+
+safety is_small: count <= 2
+
+check quick: 1 node, count <= 1
 """
 
 
@@ -59,10 +75,56 @@ def test_edited_spec_is_searched_and_its_violation_is_not_stored(searches):
     assert (answers, len(searches)) == (["holds within bounds", "violated", "violated"], 3)
 
 
-@pytest.mark.parametrize("options", [{"within": "4 nodes"}, {"faults": "restart"}, {"properties": ["few_are_ready"]}])
-def test_other_options_are_searched(searches, options):
-    check()
-    check(**options)
+@pytest.mark.parametrize(
+    "options",
+    [
+        ("--within", "2 nodes, count <= 1"),
+        ("--within", "1 node, count <= 2"),
+        ("--faults", "restart"),
+        ("--network", "loss"),
+        ("--fairness", "weak delivery"),
+        ("--property", "is_small"),
+        ("--engine", "python"),
+        ("--without", "symmetry"),
+        ("--depth", "50"),
+        ("--hash-compaction",),
+    ],
+    ids=" ".join,
+)
+def test_other_options_are_searched(searches, tmp_path, options):
+    (tmp_path / "counter.elect").write_text(COUNTER)
+    counts = []
+    for arguments in ((), (), options):
+        assert run_cli("check", "counter.elect", *arguments, cwd=tmp_path).returncode == 0
+        counts.append(len(searches))
+    assert counts == [1, 1, 2]
+
+
+def test_result_for_a_low_bound_does_not_hide_a_violation_at_a_higher_one(searches):
+    answers = [check(COUNTER, within=f"1 node, count <= {bound}").answer for bound in (2, 3)]
+    assert answers == ["holds within bounds", "violated"]
+
+
+def test_unknown_result_is_not_stored(searches, tmp_path):
+    (tmp_path / "flags.elect").write_text(SPEC)
+    statuses = [run_cli("check", "flags.elect", "--depth", "1", cwd=tmp_path).returncode for _ in range(2)]
+    assert (statuses, len(searches)) == ([3, 3], 2)
+
+
+def test_other_compiler_options_do_not_reuse_a_result(searches, monkeypatch):
+    check(COUNTER)
+    monkeypatch.setenv("ONELEADER_CC", shlex.join((*find_compilers()[0], "-DOTHER")))
+    check(COUNTER)
+    assert len(searches) == 2
+
+
+@pytest.mark.parametrize("package", reuse.TRUSTED_PACKAGES)
+def test_other_version_of_a_dependency_does_not_reuse_a_result(searches, monkeypatch, package):
+    monkeypatch.setattr(reuse, "_list_versions", reuse._list_versions.__wrapped__)
+    check(COUNTER)
+    version = metadata.version
+    monkeypatch.setattr(metadata, "version", lambda name: "0" if name == package else version(name))
+    check(COUNTER)
     assert len(searches) == 2
 
 
