@@ -7,6 +7,7 @@ import json
 import pytest
 
 from oneleader.api.comparing import DEFAULT_NODES
+from oneleader.modelcheck.search import checks
 from tests.paths import ROOT
 from tests.released.places import AB86A01, DEBF372C
 from tests.released.questions import keys_of, schema_keys
@@ -74,6 +75,19 @@ def test_json_output_keeps_its_status_and_keys(release, command, before, monkeyp
     assert status == before["status"]
     expected = {path: NOW_PRESENT.get((command.split()[0], path), kind) for path, kind in before["keys"].items()}
     assert {path: now.get(path) for path in expected} == expected
+
+
+@pytest.mark.slow
+def test_upgrade_json_keeps_its_keys_when_a_proof_replaces_the_search(monkeypatch):
+    command = "upgrade raft.elect production.elect --json --within '2 nodes, term <= 1'"
+    before = json.loads((DEBF372C / "answers.json").read_text(encoding="utf-8"))[command]
+    monkeypatch.chdir(DEBF372C)
+    monkeypatch.setattr(checks, "LARGE_SEARCH_STATES", 0)
+    status, text = answer(command)
+    result = json.loads(text)
+    assert [future["engine"] for future in result["out"]["verdict"]["explorations"][0]["future"]] == ["proof"]
+    now = keys_of(result)
+    assert (status, {path: now.get(path) for path in before["keys"]}) == (before["status"], before["keys"])
 
 
 @pytest.mark.parametrize(("release", "name", "keys"), load_recordings("schemas.json"))
