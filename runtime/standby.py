@@ -26,6 +26,9 @@ log = logging.getLogger("oneleader")
 RETRY_SECONDS = 0.1
 """The mean time between attempts to lock the state file. It varies, because simultaneous attempts can both fail."""
 
+_pids_by_state_file: dict[str, int] = {}
+"""The process that runs each node. A forked child inherits SQLite's record of the lock, and never releases it."""
+
 
 class NodeRunner:
     """Runs a node as soon as its state file is free. Use it once, and from one event loop.
@@ -66,6 +69,12 @@ class NodeRunner:
 
     async def _run(self) -> None:
         try:
+            path = os.path.realpath(self._settings.config.state)
+            if (pid := _pids_by_state_file.get(path, os.getpid())) != os.getpid():
+                raise RuntimeError(
+                    f"process {pid} opened {path} before a fork, so this process can never take its node over. Start "
+                    "elections only after the fork"
+                )
             async with contextlib.AsyncExitStack() as stack:
                 try:
                     self.node = await stack.enter_async_context(run_node(self._settings, self._process))
@@ -74,6 +83,9 @@ class NodeRunner:
                         raise
                     self._attempted.set()
                     self.node = await self._take_over(stack)
+                if self.node is not None:
+                    _pids_by_state_file[path] = os.getpid()
+                    stack.callback(_pids_by_state_file.pop, path)
                 self._attempted.set()
                 self._settled.set()
                 await self._stop.wait()
