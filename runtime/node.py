@@ -18,17 +18,11 @@ import logging
 import time
 import warnings
 from collections.abc import AsyncIterator, Callable
-from dataclasses import replace
 from pathlib import Path
-from random import Random, SystemRandom
 from typing import Any
 
-from oneleader.runtime.clock import get_suspended_seconds
 from oneleader.runtime.config import Settings
-from oneleader.runtime.config_consistency import ConsistencyChecker
-from oneleader.runtime.connecting import create_tcp_transport, to_peers
 from oneleader.runtime.connecting import tls_files as tls_files
-from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
 from oneleader.runtime.counters import LeadershipTime
@@ -36,11 +30,9 @@ from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
 from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
-from oneleader.runtime.peer_registry import PeerRegistry, StateReplacedError
-from oneleader.runtime.probe import is_dead
-from oneleader.runtime.process import Name, Process, Timer
-from oneleader.runtime.replica import Replica, Took, World
-from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.peer_registry import StateReplacedError
+from oneleader.runtime.process import Name, Process
+from oneleader.runtime.replica import Replica, Took
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.state_file import open_state
 from oneleader.runtime.status import Status as Status
@@ -48,8 +40,8 @@ from oneleader.runtime.step_down import CannotStepDownError, can_choose_successo
 from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.term import OVERDUE_SECONDS
 from oneleader.runtime.term import Term as Term
-from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.tcp import TcpTransport
+from oneleader.runtime.wiring import Wiring
 
 log = logging.getLogger("oneleader")
 
@@ -435,132 +427,45 @@ async def open_node(
         InsecureAddressError: A non-local address is used without TLS, and `insecure` is not set.
     """
     loop = asyncio.get_running_loop()
-    random = Random(SystemRandom().getrandbits(128))
-    config, me = settings.config, settings.me
-    process = bind_given(process, settings.given, me)
+    process = bind_given(process, settings.given, settings.me)
     failed: asyncio.Future[None] = loop.create_future()
-    probes: set[asyncio.Task[None]] = set()
 
     def fail(error: Exception) -> None:
         if not failed.done() and not isinstance(error, StateReplacedError):  # stay up to report how to recover
-            failed.set_exception(NodeFailedError(f"{me} has stopped: {error}"))
+            failed.set_exception(NodeFailedError(f"{settings.me} has stopped: {error}"))
             failed.exception()  # mark it as retrieved, since awaiting it is optional
 
-    def received(sender: Name, payload: bytes) -> None:
-        if ages.is_older(sender):
-            return
-        node.telling.leaders.record_message(sender)
-        if not replica.received(sender, payload):
-            raise MalformedPayloadError
-
-    def on_own_message(sender: Name, payload: bytes) -> None:
-        replica.received(sender, payload)
-
-    def on_disconnect(peer: Name) -> None:
-        if config.hints and not process.timed:
-            probe = loop.create_task(probe_peer(peer))
-            probes.add(probe)
-            probe.add_done_callback(probes.discard)
-
-    async def probe_peer(peer: Name) -> None:
-        if peer in settings.addresses and await is_dead(settings.addresses[peer]):
-            node.telling.leaders.record_death(peer)
-            replica.died(peer)
-
-    def changed() -> None:
-        node.look()
-
-    def on_timeout(timer: Timer) -> None:
-        node.telling.leaders.record_timeout(timer)
-
-    def connected_peers() -> frozenset[int]:
-        return frozenset(peer.number for peer in settings.peers if peer.kind == me.kind and transport.connected(peer))
-
-    def on_note(sender: Name, text: bytes) -> None:
-        registry.handle_note(sender, text)
-        ages.handle_note(sender, text)
-        consistency.handle_note(sender, text)
-        node.telling.leaders.handle_note(sender, text)
-        if node.electorate is not None:
-            node.electorate.handle_note(text)
-
-    def send_note(note: bytes) -> None:
-        if isinstance(transport, TcpTransport):
-            transport.note(note)
-
-    def stop(reason: Exception) -> None:
-        replica.stop(reason)
-
-    consistency = ConsistencyChecker(me, settings.timers, random, lambda message: log.warning("%s", message))
     with contextlib.ExitStack() as stack:
-        state = open_state(settings, process, Path(config.state))
-        store = stack.enter_context(contextlib.closing(state))
+        store = stack.enter_context(contextlib.closing(open_state(settings, process, Path(settings.config.state))))
         for warning in (*settings.warnings, *_find_unused_settings(settings, recording is not None, has_services)):
             log.warning("%s", warning)
         record = stack.enter_context(recording) if recording is not None else None
-        known_addresses = restore_addresses(state.load(), settings.addresses, me) if settings.founders else {}
+        known_addresses = restore_addresses(store.load(), settings.addresses, settings.me) if settings.founders else {}
         everyone = settings.everyone
-        transport: TcpTransport | CoordinationTransport
-        registry: PeerRegistry
-        ages = Ages(store, me, config.state, random.getrandbits(62), lambda: registry.birth, send_note, stop)
-        registry = PeerRegistry(ages, me, settings.peers, process, config.state, send_note, stop)
-        if service is not None or config.coordination is not None:
-            where = config.coordination if config.coordination is not None else "its own lock service"
-            name = f"{settings.me}.{config.cluster}"
-            service = service or service_at(where, name, settings.lease, tls_files(settings), insecure=config.insecure)
-            tuned = replace(process, timers=settings.timers)
-            transport = CoordinationTransport(service, tuned, settings.lease, received, where)
-        else:
-
-            def greetings() -> tuple[bytes, ...]:
-                membership_greetings = () if node.electorate is None else (node.electorate.greeting(),)
-                return (registry.greeting(), *ages.greetings(), consistency.greeting, *membership_greetings)
-
-            def strangers() -> frozenset[Name]:
-                return frozenset() if node.electorate is None else node.electorate.strangers()
-
-            on_message = registry.first(received)
-            transport = create_tcp_transport(
-                settings, process, on_message, on_disconnect, on_note, random, registry, greetings, strangers
-            )
-        send = to_peers(settings, transport, on_own_message)
-        world = World(
-            loop,
-            random,
-            registry.promises,
-            send,
-            changed,
-            fail,
-            record,
-            on_timeout,
-            get_suspended_seconds,
-            connected_peers,
-        )
-        replica = Replica(replace(process, timers=settings.timers), me.number, everyone, world)
-        node = Node(settings, replica, transport, failed)
+        wiring = Wiring(settings, process, everyone, store, service, record, fail)
+        replica, transport = wiring.replica, wiring.transport
+        wiring.node = node = Node(settings, replica, transport, failed)
         if isinstance(transport, TcpTransport) and lets_members_change(process):
             node.electorate = MembershipManager(
-                settings, replica, transport, store, known_addresses, everyone, send_note, lambda: _hand_over(node)
+                settings, replica, transport, store, known_addresses, everyone, transport.note, lambda: _hand_over(node)
             )
-        ages.begin()
+        wiring.ages.begin()
         await transport.start()
         disk_watcher = loop.create_task(_watch_disk(node, store))
         try:
             if isinstance(transport, TcpTransport):
-                await registry.wait_for_recognition(transport)
+                await wiring.registry.wait_for_recognition(transport)
             replica.start()
-            registry.begin()
+            wiring.registry.begin()
             yield node
         finally:
             disk_watcher.cancel()
             try:
                 _leave(node)
                 if not replica.away:
-                    ages.remember()
+                    wiring.ages.remember()
             finally:  # even if a callback raises
-                for probe in tuple(probes):
-                    probe.cancel()
-                await transport.close()
+                await wiring.close()
 
 
 def _find_unused_settings(settings: Settings, records: bool, has_services: bool) -> list[str]:

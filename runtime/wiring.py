@@ -1,0 +1,148 @@
+"""Connect the parts of a running node: its transport, its replica and the detection of lost state."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random, SystemRandom
+from typing import TYPE_CHECKING, Any
+
+from oneleader.runtime.clock import get_suspended_seconds
+from oneleader.runtime.config import Settings
+from oneleader.runtime.config_consistency import ConsistencyChecker
+from oneleader.runtime.connecting import create_tcp_transport, tls_files, to_peers
+from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.service import LockService
+from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.peer_registry import PeerRegistry
+from oneleader.runtime.probe import is_dead
+from oneleader.runtime.process import Everyone, Name, Process
+from oneleader.runtime.replica import Replica, Took, World
+from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.storage import Storage
+from oneleader.runtime.transport import MalformedPayloadError
+from oneleader.runtime.transport.tcp import TcpTransport
+
+if TYPE_CHECKING:
+    from oneleader.runtime.node import Node
+
+log = logging.getLogger("oneleader")
+
+
+class Wiring:
+    """The parts of a node, and the callbacks through which they reach each other.
+
+    Set `node` before the transport or the replica is started.
+    """
+
+    node: Node
+
+    def __init__(
+        self,
+        settings: Settings,
+        process: Process[Any, Any],
+        everyone: Everyone,
+        store: Storage,
+        service: LockService | None,
+        record: Callable[[Took], None] | None,
+        fail: Callable[[Exception], None],
+    ) -> None:
+        self._settings, self._process = settings, process
+        self._random = random = Random(SystemRandom().getrandbits(128))
+        self._probes: set[asyncio.Task[None]] = set()
+        me, path = settings.me, settings.config.state
+        self._consistency = ConsistencyChecker(me, settings.timers, random, lambda message: log.warning("%s", message))
+        run = random.getrandbits(62)
+        self.ages: Ages = Ages(store, me, path, run, lambda: self.registry.birth, self._send_note, self._stop)
+        self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop)
+        tuned = replace(process, timers=settings.timers)
+        self.transport = self._create_transport(tuned, service)
+        world = World(
+            asyncio.get_running_loop(),
+            random,
+            self.registry.promises,
+            to_peers(settings, self.transport, self._receive_own),
+            lambda: self.node.look(),
+            fail,
+            record,
+            lambda timer: self.node.telling.leaders.record_timeout(timer),
+            get_suspended_seconds,
+            self._find_connected_peers,
+        )
+        self.replica = Replica(tuned, me.number, everyone, world)
+
+    async def close(self) -> None:
+        """Stop probing peers, and close the transport."""
+        for probe in tuple(self._probes):
+            probe.cancel()
+        await self.transport.close()
+
+    def _create_transport(
+        self, tuned: Process[Any, Any], service: LockService | None
+    ) -> TcpTransport | CoordinationTransport:
+        settings, config = self._settings, self._settings.config
+        if service is None and config.coordination is None:
+            return create_tcp_transport(
+                settings,
+                self._process,
+                self.registry.first(self._receive),
+                self._handle_disconnect,
+                self._handle_note,
+                self._random,
+                self.registry,
+                self._list_greetings,
+                self._find_strangers,
+            )
+        where = config.coordination if config.coordination is not None else "its own lock service"
+        name = f"{settings.me}.{config.cluster}"
+        service = service or service_at(where, name, settings.lease, tls_files(settings), insecure=config.insecure)
+        return CoordinationTransport(service, tuned, settings.lease, self._receive, where)
+
+    def _receive(self, sender: Name, payload: bytes) -> None:
+        if self.ages.is_older(sender):
+            return
+        self.node.telling.leaders.record_message(sender)
+        if not self.replica.received(sender, payload):
+            raise MalformedPayloadError
+
+    def _receive_own(self, sender: Name, payload: bytes) -> None:
+        self.replica.received(sender, payload)
+
+    def _handle_note(self, sender: Name, text: bytes) -> None:
+        self.registry.handle_note(sender, text)
+        self.ages.handle_note(sender, text)
+        self._consistency.handle_note(sender, text)
+        self.node.telling.leaders.handle_note(sender, text)
+        if self.node.electorate is not None:
+            self.node.electorate.handle_note(text)
+
+    def _handle_disconnect(self, peer: Name) -> None:
+        if self._settings.config.hints and not self._process.timed:
+            probe = asyncio.create_task(self._probe_peer(peer))
+            self._probes.add(probe)
+            probe.add_done_callback(self._probes.discard)
+
+    async def _probe_peer(self, peer: Name) -> None:
+        if peer in self._settings.addresses and await is_dead(self._settings.addresses[peer]):
+            self.node.telling.leaders.record_death(peer)
+            self.replica.died(peer)
+
+    def _find_connected_peers(self) -> frozenset[int]:
+        kind, peers = self._settings.me.kind, self._settings.peers
+        return frozenset(peer.number for peer in peers if peer.kind == kind and self.transport.connected(peer))
+
+    def _list_greetings(self) -> tuple[bytes, ...]:
+        membership = () if self.node.electorate is None else (self.node.electorate.greeting(),)
+        return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *membership)
+
+    def _find_strangers(self) -> frozenset[Name]:
+        return frozenset() if self.node.electorate is None else self.node.electorate.strangers()
+
+    def _send_note(self, note: bytes) -> None:
+        if isinstance(self.transport, TcpTransport):
+            self.transport.note(note)
+
+    def _stop(self, reason: Exception) -> None:
+        self.replica.stop(reason)
