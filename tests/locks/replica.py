@@ -8,8 +8,8 @@ import logging
 import os
 import random
 import sys
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
 import oneleader
@@ -17,6 +17,8 @@ import oneleader
 TTL_SECONDS = 1.5
 SLOT_SECONDS = 0.25
 MAX_SKEW_SECONDS = 0.4
+THREADS_PER_JOB = 3
+"""Every call opens a connection. Without a limit, the calls that pile up during a fault overload a busy machine."""
 
 
 def record(**event: object) -> None:
@@ -60,10 +62,13 @@ def call_job(url: str, name: str, guarantee: str, slot: int) -> None:
 def schedule(url: str, name: str, first: int, count: int, guarantees: list[str]) -> None:
     """Fire every slot by a skewed clock. Slots missed in a pause fire late, and those before a restart never do."""
     skew = random.uniform(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS)
+    pools = {guarantee: ThreadPoolExecutor(THREADS_PER_JOB) for guarantee in guarantees}
     for slot in range(max(first, int((time.time() + skew) / SLOT_SECONDS)), first + count):
         time.sleep(max(0.0, slot * SLOT_SECONDS - time.time() - skew))
-        for guarantee in guarantees:
-            threading.Thread(target=call_job, args=(url, name, guarantee, slot)).start()
+        for guarantee, pool in pools.items():
+            pool.submit(call_job, url, name, guarantee, slot)
+    for pool in pools.values():
+        pool.shutdown()
 
 
 if __name__ == "__main__":

@@ -50,7 +50,9 @@ def test_apscheduler_recipe_runs_each_slot_once(store: Store, name: str, tmp_pat
 @with_database
 def test_fastapi_recipe_runs_each_slot_once(store: Store, name: str, tmp_path: Path) -> None:
     (tmp_path / "app.py").write_text(read_recipe("fastapi", {**adapt_job(store, name), "sleep(60)": "sleep(0.2)"}))
-    commands = [["-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port)] for port in free_ports(REPLICAS)]
+    commands = [
+        ["-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port)] for port in free_ports(REPLICAS)
+    ]
     assert_slots_are_distinct(commands, tmp_path)
 
 
