@@ -16,7 +16,8 @@ from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, LeadsToResult
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError, report_graph_progress
-from oneleader.modelcheck.liveness.recovers import RecoversResult, RecoveryProver, check_recovers, try_proof, watch_of
+from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof, watch_of
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.checkpoint import SUFFIX

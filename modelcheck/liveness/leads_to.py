@@ -39,6 +39,7 @@ from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal, find
 from oneleader.modelcheck.liveness.blocked_run import BlockedRun, describe_steps, find_runaway
 from oneleader.modelcheck.liveness.checkpoint import seconds_left
 from oneleader.modelcheck.liveness.crashed_counters import find_always_down, is_read
+from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.fair_scc import (
     BEYOND,
@@ -79,7 +80,6 @@ from oneleader.modelcheck.liveness.permanent_crash import (
     may_stay_down,
 )
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import replay_in_checked_model
 from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.timelock import needs_nobody

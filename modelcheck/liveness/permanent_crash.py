@@ -21,6 +21,7 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs, sum_offsets
 from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.crashed_counters import find_unread_processes, normalize_crashed_counters
+from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.fair_scc import (
     BEYOND,
@@ -37,7 +38,6 @@ from oneleader.modelcheck.liveness.independent_timers import find_independent_ti
 from oneleader.modelcheck.liveness.leads_to_outcome import describe_lasso, measure_epoch_increases
 from oneleader.modelcheck.liveness.live_messages import LiveMessages
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import replay_in_checked_model
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.native.labels import Action, ActionKind, action_of
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate

@@ -21,6 +21,7 @@ from oneleader.modelcheck.liveness.crashed_counters import (
     normalize_crashed_counters,
 )
 from oneleader.modelcheck.liveness.cycle_replay import MAX_CYCLE_STEPS, CycleChecker
+from oneleader.modelcheck.liveness.dead_ends import describe_dead_end, is_same_state
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, measure_epoch_increases, read_epoch_counter
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
@@ -28,8 +29,6 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.recovers import (
     MAX_EXTRA_CAPACITY,
     build_recovers_model,
-    describe_dead_end,
-    is_same_state,
     list_bound_increments,
     list_crash_groups,
 )

@@ -33,6 +33,7 @@ from oneleader.modelcheck.liveness.bounded_response_model import (
     build_display_model,
 )
 from oneleader.modelcheck.liveness.checkpoint import seconds_left
+from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.fair_scc import BEYOND, Edges, Flags, build_subgraph, compute_components
 from oneleader.modelcheck.liveness.lassos import Lasso, RunBuilder
 from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
@@ -46,7 +47,7 @@ from oneleader.modelcheck.liveness.packed_graph import (
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import list_bound_increments, replay_in_checked_model, watch_of
+from oneleader.modelcheck.liveness.recovers import list_bound_increments, watch_of
 from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.liveness.stays_outcome import (
     BEHIND,

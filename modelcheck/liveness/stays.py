@@ -26,6 +26,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import reference_stays as reference
 from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
 from oneleader.modelcheck.liveness.checkpoint import seconds_left
+from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.fair_scc import compute_components
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
@@ -37,7 +38,7 @@ from oneleader.modelcheck.liveness.packed_graph import (
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import WRONG, Phase
-from oneleader.modelcheck.liveness.recovers import replay_in_checked_model, watch_of
+from oneleader.modelcheck.liveness.recovers import watch_of
 from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
 from oneleader.modelcheck.liveness.stays_outcome import (
     ENDS,

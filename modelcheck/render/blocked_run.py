@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.liveness.blocked_run import CHANNEL, BlockedRun
 from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers import RecoversResult
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.semantics.model import Model

@@ -10,7 +10,7 @@ from oneleader.modelcheck.base.outcome import Status, bound_omission_probability
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers import RecoversResult
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.checks import describe_sizes

@@ -11,7 +11,7 @@ from oneleader.modelcheck.base.outcome import Status, bound_omission_probability
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers import RecoversResult
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table, join_words

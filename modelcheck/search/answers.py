@@ -9,7 +9,7 @@ from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, bound_omissi
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.check import Future, limit_of
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers import RecoversResult
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, PropertyResult, Result
 from oneleader.modelcheck.semantics.model import Model

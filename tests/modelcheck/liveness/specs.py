@@ -8,7 +8,8 @@ from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.check import check_leads_to_property
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers import RecoversResult, check_recovers
+from oneleader.modelcheck.liveness.recovers import check_recovers
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.search.checks import Options, build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network
