@@ -16,11 +16,9 @@ from oneleader.modelcheck.proof.inference.deadline import (
     deadline_after,
     enforce_deadline,
 )
-from oneleader.modelcheck.proof.prove import (
-    Proof,
-    ProofOptions,
-)
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import Trace

@@ -7,17 +7,14 @@ and discharges the obligations that are generated from that text.
 from __future__ import annotations
 
 import time
-from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 
 from oneleader.modelcheck.proof.discharge import Needs, SizeProof, describe_disjoint_quorums, discharge, is_hopeless
-from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT, Claim
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, list_state_goals, list_step_goals
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, list_state_goals
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.inference.candidates import Candidate
 from oneleader.modelcheck.proof.inference.deadline import (
     Deadline,
     DeadlineExceededError,
@@ -26,17 +23,21 @@ from oneleader.modelcheck.proof.inference.deadline import (
 )
 from oneleader.modelcheck.proof.inference.printing.clause_prose import (
     ClauseDeclaration,
-    declare_candidate,
-    declare_quorum_lemma,
     declare_relational_invariant,
 )
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
 from oneleader.modelcheck.proof.inference.relational.search import infer_relational_invariant
 from oneleader.modelcheck.proof.inference.search import ALL_SIZES, SIZES, InferenceResult, infer, with_weakest_network
+from oneleader.modelcheck.proof.inferred_clauses import (
+    append_clauses,
+    append_invariant,
+    describe_gap,
+    format_clause_prefix,
+)
 from oneleader.modelcheck.proof.networks import iter_weaker_networks
-from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.proof.open_obligations import list_open_obligations, only_implications_fail, select_lemmas
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import (
-    ANY,
     Assumptions,
     describe_sizes,
     expand_size,
@@ -45,18 +46,15 @@ from oneleader.modelcheck.proof.scope import (
     resolve_assumptions,
 )
 from oneleader.modelcheck.proof.solvers import z3_version
-from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
-from oneleader.modelcheck.semantics.properties import (
-    FAILURE,
-    QUORUMS_INTERSECT,
-    STANDARD_TEXTS,
-    property_names,
-    quorum_definitions,
+from oneleader.modelcheck.proof.statements import (
+    describe_claims_under,
+    extract_claim_names,
+    format_fault_kinds,
 )
+from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import IN_EVERY_STATE, Fault, FaultKind, Network, PropertyKind, Protocol
-from oneleader.spec.show import show
+from oneleader.spec.protocol import IN_EVERY_STATE, Fault, Network, PropertyKind, Protocol
 from oneleader.spec.source import Source, Span
 from oneleader.spec.typecheck import check
 
@@ -70,79 +68,7 @@ GRACE_SECONDS = 0.2
 """The time that a search has after its deadline to return what it has found, before it is interrupted."""
 FALLBACK_SECONDS = 0.5
 """The time for trying the spec's own clauses after the search has run out of time."""
-INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
-STEP_SUFFIX = ", in every step that changes a variable that it reads"
 USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
-
-
-@dataclass(frozen=True)
-class InvariantGap:
-    """A property that a step violates despite the invariant.
-
-    `wanted` holds clauses that would exclude this counterexample, each with a step that does not preserve it.
-    """
-
-    broken: str
-    step: str
-    wanted: tuple[tuple[ClauseDeclaration, str], ...]
-
-
-@dataclass(frozen=True)
-class Proof:
-    """The result of a proof attempt, successful or not.
-
-    `protocol` is the spec with the invariant appended, and `clauses` names the properties that form the invariant.
-
-    A proof covers the properties that exclude exactly the faults in `without`, and assumes that those faults do not
-    occur. If `without` is empty, it covers the properties stated under all `faults`, and `beside` holds the proofs of
-    the other groups.
-    """
-
-    original: Protocol
-    protocol: Protocol
-    clauses: tuple[str, ...]
-    found: tuple[ClauseDeclaration, ...]
-    sizes: tuple[SizeProof, ...]
-    solver: str
-    network: Network
-    faults: tuple[Fault, ...]
-    unproved: tuple[str, ...]
-    without: frozenset[FaultKind] = frozenset()
-    beside: tuple[Proof, ...] = ()
-    lacking: InvariantGap | None = None
-    was_out_of_time: bool = False
-    recovery: tuple[RecoveryProof, ...] = ()
-
-    @property
-    def parts(self) -> tuple[Proof, ...]:
-        return (self, *self.beside)
-
-    @property
-    def shown(self) -> bool:
-        """Whether the properties of this part are proved for all sizes."""
-        return bool(self.sizes) and all(size.proved for size in self.sizes)
-
-    @property
-    def proved(self) -> bool:
-        """Whether the properties of all parts are proved for all sizes."""
-        return all(part.shown for part in self.parts)
-
-    @property
-    def not_decided(self) -> list[str]:
-        """The properties of the spec that are not proved for every requested size."""
-        proved = {
-            name for part in self.parts if part.shown for name in extract_claim_names(describe_proof_claims(part))
-        }
-        counts = Counter(recovery.goal for recovery in self.recovery)
-        proved |= {goal for goal, count in counts.items() if count == len(self.sizes)}
-        return [name for name in property_names(self.original) if name not in proved]
-
-    @property
-    def assumptions(self) -> Assumptions:
-        return Assumptions(self.network, self.faults, self.without)
-
-    def setting(self, size: int | None) -> Setting:
-        return make_proof_setting(self.protocol, expand_size(self.protocol, size), self.assumptions)
 
 
 @dataclass(frozen=True)
@@ -224,11 +150,6 @@ def prove_from_stored(
             if _is_best_possible(proof):
                 return replace(proof, original=protocol, found=clauses)
     return None
-
-
-def format_fault_kinds(without: frozenset[FaultKind]) -> str:
-    """Format fault kinds as a sorted list, such as `drift, pause`."""
-    return ", ".join(sorted(kind.value for kind in without))
 
 
 def _prove_group(
@@ -319,12 +240,12 @@ def _prove_by_inference(
     standard = {claim.name for claim in list_state_goals(first)}
 
     def try_invariant(result: InferenceResult, seconds: float, under: Assumptions = assumptions) -> Proof:
-        extended, clauses, printed_clauses = _append_invariant(protocol, result, without)
+        extended, clauses, printed_clauses = append_invariant(protocol, result, without)
         # Add the unproved properties as clauses, so that the report shows which step violates them.
         clauses = (*clauses, *(name for name in result.unproved if name in standard and name not in clauses))
         limited = replace(wanted, seconds=seconds)
         sizes = _discharge_sizes(extended, list(clauses), limited, under, notify)
-        if lemmas := _select_lemmas(sizes):
+        if lemmas := select_lemmas(sizes):
             notify(f"adding {', '.join(lemmas)} to the invariant")
             clauses = (*clauses, *lemmas)
             sizes = _discharge_sizes(extended, list(clauses), limited, under, notify)
@@ -332,7 +253,7 @@ def _prove_by_inference(
         proof = Proof(
             protocol, extended, clauses, printed_clauses, sizes, solver, under.network, faults, missing, without
         )
-        return replace(proof, lacking=_describe_gap(extended, result))
+        return replace(proof, lacking=describe_gap(extended, result))
 
     trials: list[Proof] = []
 
@@ -430,20 +351,6 @@ def _choose_best(trials: Sequence[Proof], last: Proof) -> Proof:
     return max((last, *trials), key=lambda proof: sum(size.proved for size in proof.sizes))
 
 
-def _select_lemmas(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:
-    """Return the properties that follow from the invariant, if it is inductive but does not imply all of them.
-
-    The remaining properties may follow once these are added as lemmas.
-    """
-    if not _list_open_obligations(sizes) or not _only_implications_fail(sizes):
-        return ()
-    names = dict.fromkeys(
-        answer.file.name for size in sizes for answer in size.answers if answer.file.name.startswith(IMPLIED_PREFIX)
-    )
-    missing = {*_list_open_obligations(sizes), IMPLIED_PREFIX + MINORITY_CANNOT_ELECT}
-    return tuple(name.removeprefix(IMPLIED_PREFIX) for name in names if name not in missing)
-
-
 def _infer_on_network(
     protocol: Protocol,
     assumptions: Assumptions,
@@ -470,25 +377,13 @@ def _infer_on_network(
     return None if inferred.unproved else inferred
 
 
-def _describe_gap(protocol: Protocol, result: InferenceResult) -> InvariantGap | None:
-    """Phrase the clauses that the inferred invariant lacks."""
-    if result.lacking is None:
-        return None
-    taken = {p.name for p in protocol.properties}
-    wanted = {
-        (printed := declare_candidate(protocol, taken, clause)).text: (printed, step)
-        for clause, step in result.lacking.wanted
-    }
-    return InvariantGap(result.lacking.broken, result.lacking.step, tuple(wanted.values()))
-
-
 def _is_own_invariant_inductive(
     protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions, known: tuple[str, ...]
 ) -> bool:
     """Check quickly whether the spec's own clauses are inductive at a small size."""
     trial = replace(wanted, sizes=(SIZES[0],), seconds=min(wanted.seconds, 1.0))
     own = _list_own_clauses(protocol, assumptions, known)
-    return _only_implications_fail(_discharge_sizes(protocol, own, trial, assumptions, lambda _: None))
+    return only_implications_fail(_discharge_sizes(protocol, own, trial, assumptions, lambda _: None))
 
 
 def _list_own_clauses(protocol: Protocol, assumptions: Assumptions, known: tuple[str, ...]) -> list[str]:
@@ -508,8 +403,8 @@ def _prove_with_own_clauses(
     own = _list_own_clauses(protocol, assumptions, known)
     sizes = _discharge_sizes(protocol, own, wanted, assumptions, notify)
     inductive = (
-        [name.removeprefix(IMPLIED_PREFIX) for name in _list_open_obligations(sizes)]
-        if _only_implications_fail(sizes)
+        [name.removeprefix(IMPLIED_PREFIX) for name in list_open_obligations(sizes)]
+        if only_implications_fail(sizes)
         else []
     )
     if inductive:  # These are not implied by the spec's clauses, but may be inductive together with them.
@@ -539,68 +434,10 @@ def make_unattempted_proof(protocol: Protocol, wanted: ProofOptions) -> Proof:
     return replace(first, beside=tuple(replace(first, sizes=(), without=without) for without in groups))
 
 
-def _list_open_obligations(sizes: tuple[SizeProof, ...]) -> list[str]:
-    """Return the names of the obligations that are unproved at some size."""
-    return list(dict.fromkeys(answer.file.name for size in sizes for answer in size.answers if not answer.shown))
-
-
-def _only_implications_fail(sizes: tuple[SizeProof, ...]) -> bool:
-    """Return whether the clauses are inductive, so that at most their implication of some properties is unproved."""
-    return all(
-        item.startswith(IMPLIED_PREFIX) and item != IMPLIED_PREFIX + MINORITY_CANNOT_ELECT
-        for item in _list_open_obligations(sizes)
-    ) and not any(item.refused for item in sizes)
-
-
 def _list_open_goals(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:
     """Return the names of the goals that are unproved at some size."""
     names = [goal for size in sizes for result in size.answers for goal in result.open]
     return tuple(dict.fromkeys(names))
-
-
-def _append_invariant(
-    protocol: Protocol, result: InferenceResult, without: frozenset[FaultKind]
-) -> tuple[Protocol, tuple[str, ...], tuple[ClauseDeclaration, ...]]:
-    """Append the inferred clauses to the spec's text. Return the new spec, all clause names and the new clauses."""
-    printed_clauses: list[ClauseDeclaration] = []
-    names: list[str] = []
-    taken = {p.name for p in protocol.properties}
-    for clause in result.clauses:
-        if isinstance(clause, Claim) and (clause.name in taken or clause.expression is None):
-            if clause.name != LEADERS_ARE_RECORDED:  # This clause is part of every invariant.
-                names.append(clause.name)
-            continue
-        printed = replace(_phrase_clause(protocol, taken, clause), without=without)
-        taken.add(printed.name)
-        printed_clauses.append(printed)
-        names.append(printed.name)
-    return append_clauses(protocol, tuple(printed_clauses)), tuple(names), tuple(printed_clauses)
-
-
-def _phrase_clause(protocol: Protocol, taken: set[str], clause: Candidate | Claim) -> ClauseDeclaration:
-    if isinstance(clause, Candidate):
-        return declare_candidate(protocol, taken, clause)
-    assert clause.expression is not None
-    return declare_quorum_lemma(protocol, taken, clause.expression)
-
-
-def format_clauses(words: tuple[ClauseDeclaration, ...]) -> str:
-    """Format clauses in the canonical syntax of a spec."""
-    return "\n".join(printed_clause.text for printed_clause in words)
-
-
-def append_clauses(protocol: Protocol, words: tuple[ClauseDeclaration, ...]) -> Protocol:
-    """Append invariant clauses to the spec's text, and type-check the result."""
-    if not words:
-        return protocol
-    return check(
-        Source(protocol.source.name, format_clause_prefix(protocol, INFERRED_HEADING) + format_clauses(words))
-    )[0]
-
-
-def format_clause_prefix(protocol: Protocol, heading: str) -> str:
-    """Return the spec's text followed by the heading for appended clauses."""
-    return protocol.source.text.rstrip("\n") + f"\n\n{heading}\n"
 
 
 def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
@@ -631,52 +468,3 @@ def _discharge_sizes(
 ) -> tuple[SizeProof, ...]:
     settings = {size: _make_setting(protocol, size, assumptions) for size in wanted.sizes}
     return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, notify, needs)
-
-
-def describe_proof_claims(proof: Proof) -> tuple[str, ...]:
-    """Return `name: definition` for each property that this part of a proof covers."""
-    return describe_claims_under(proof.original, proof.assumptions)
-
-
-def describe_claims_under(protocol: Protocol, assumptions: Assumptions) -> tuple[str, ...]:
-    """Return `name: definition` for each property that a proof under `assumptions` covers."""
-    setting = _make_setting(protocol, None, assumptions)
-    texts = {p.name: show(p.expression) for p in protocol.properties}
-    statements = [f"{claim.name}: {texts.get(claim.name, claim.text)}" for claim in list_state_goals(setting)]
-    statements += [f"{claim.name}: {texts[claim.name]}{STEP_SUFFIX}" for claim in list_step_goals(setting)]
-    if assumptions.without:
-        return tuple(statements)
-    statements.insert(0, f"{FAILURE}: {STANDARD_TEXTS[FAILURE]}")
-    if any(True for _ in quorum_definitions(setting.model)):
-        statements.append(f"{QUORUMS_INTERSECT}: {STANDARD_TEXTS[QUORUMS_INTERSECT]}")
-    return tuple(statements)
-
-
-def extract_claim_names(statements: Iterable[str]) -> list[str]:
-    """Return the property names from `name: definition` lines."""
-    return [line.partition(":")[0] for line in statements]
-
-
-def list_unproved_claims(
-    protocol: Protocol,
-    network: Network,
-    faults: tuple[Fault, ...],
-    proved: Mapping[frozenset[FaultKind], Sequence[str]],
-) -> tuple[str, ...]:
-    """Describe the properties that are unproved at sizes for which other properties are proved.
-
-    `proved` maps each set of excluded faults to the sizes at which its properties are proved.
-    """
-    sizes = dict.fromkeys(size for descriptions in proved.values() for size in descriptions)
-    descriptions = []
-    for without in group_by_excluded_faults(protocol, faults):
-        missing = [size for size in sizes if size not in proved.get(without, ())]
-        names = extract_claim_names(describe_claims_under(protocol, Assumptions(network, faults, without)))
-        if missing and names:
-            stated = f" (stated without {format_fault_kinds(without)})" if without else ""
-            descriptions.append(f"{', '.join(names)}{stated}, for {' or '.join(map(_describe_size, missing))}")
-    return tuple(descriptions)
-
-
-def _describe_size(size: str) -> str:
-    return "any number" if size == ANY else size

@@ -11,7 +11,7 @@ import msgspec
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
 from oneleader.modelcheck.proof.certificate.write import without_to_json
-from oneleader.modelcheck.proof.prove import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.render.json_parts import (
     Count,

@@ -11,7 +11,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, append_user_clauses, format_clauses, prove
+from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster

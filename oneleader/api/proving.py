@@ -22,17 +22,17 @@ from oneleader.modelcheck.proof.certificate.write import CertificateOptions, che
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
+from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.prove import (
-    Proof,
     ProofOptions,
     append_user_clauses,
-    format_clauses,
     make_unattempted_proof,
     prove_from_stored,
 )
 from oneleader.modelcheck.proof.prove import prove as prove_sizes
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, MINORITY_TEXT
-from oneleader.modelcheck.proof.prove import STEP_SUFFIX
 from oneleader.modelcheck.proof.solvers import UNSAT
+from oneleader.modelcheck.proof.statements import STEP_SUFFIX
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS
 from oneleader.spec.protocol import Clocks, Fault, FaultKind
 from oneleader.spec.show import show_duration

@@ -14,7 +14,6 @@ from oneleader.modelcheck.proof.certificate import legacy_v2
 from oneleader.modelcheck.proof.certificate.write import FORMAT, MANIFEST, VERSION, group_directory
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.prove import format_fault_kinds
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import (
     ANY,
@@ -24,6 +23,7 @@ from oneleader.modelcheck.proof.scope import (
     expand_size,
     make_proof_setting,
 )
+from oneleader.modelcheck.proof.statements import format_fault_kinds
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 

@@ -24,9 +24,9 @@ from oneleader.modelcheck.proof.certificate.manifest import CertificateContents,
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.certificate.write import RECOVERY, replace_directory_atomically, without_to_json
-from oneleader.modelcheck.proof.prove import extract_claim_names
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
+from oneleader.modelcheck.proof.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.protocol import Protocol

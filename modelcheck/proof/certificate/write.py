@@ -33,12 +33,13 @@ from oneleader.modelcheck.proof.discharge import ObligationResult, SizeProof, bu
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.parallel import map_forked
-from oneleader.modelcheck.proof.prove import Proof, describe_proof_claims, list_unproved_claims
 from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER, describe_recovery
 from oneleader.modelcheck.proof.recovery.extend import instantiate
 from oneleader.modelcheck.proof.recovery.goals import write_queries
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import UNSAT
+from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.spec.protocol import Fault, FaultKind, Network
 

@@ -12,7 +12,8 @@ from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, append_clauses
+from oneleader.modelcheck.proof.inferred_clauses import append_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.goals import prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import (
     QUERY_SECONDS,
@@ -28,6 +29,7 @@ from oneleader.modelcheck.proof.recovery.schedule import (
     find_unsupported,
     list_recovers,
 )
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
 from oneleader.spec.protocol import Protocol
 

@@ -6,9 +6,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, prove, prove_from_stored
+from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
 from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus

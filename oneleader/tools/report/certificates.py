@@ -13,8 +13,9 @@ from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, r
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, prove, prove_from_stored
+from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, ClaimedSize, ClaimGroup
-from oneleader.modelcheck.proof.prove import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.scope import ANY, expand_size
+from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import ProvedProperties
 from oneleader.tools.report.model import Clause, Obligation, ProofPart, ProvedSize

@@ -5,7 +5,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import z3_answer
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.spec.source import Source

@@ -6,7 +6,8 @@ import pytest
 
 from oneleader.modelcheck.proof.bmc.search import Limits, search
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, describe_proof_claims, make_unattempted_proof, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof, prove
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.literal_tokens_support import ELECTION, INVARIANT

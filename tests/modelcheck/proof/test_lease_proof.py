@@ -7,7 +7,8 @@ import pytest
 from oneleader.modelcheck.proof.bmc.counterexample import find_induction_counterexample
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, search
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations, list_state_goals
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, describe_proof_claims, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import Assumptions, make_proof_setting
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.spec.protocol import FaultKind

@@ -2,7 +2,8 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.literal_tokens_support import ELECTION, INVARIANT

@@ -12,7 +12,8 @@ import pytest
 
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, save_certificate
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, describe_proof_claims, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.verdict_json import proof_to_json
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.source import Source

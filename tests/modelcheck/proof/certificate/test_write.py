@@ -16,7 +16,8 @@ from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateEr
 from oneleader.modelcheck.proof.certificate.recheck import recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, replace_directory_atomically, save_certificate
-from oneleader.modelcheck.proof.prove import INFERRED_HEADING, ProofOptions, prove
+from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load

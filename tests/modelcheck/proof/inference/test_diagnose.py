@@ -2,7 +2,8 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 

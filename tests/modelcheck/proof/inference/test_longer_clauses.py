@@ -7,7 +7,8 @@ import pytest
 from oneleader.modelcheck.proof.inference.candidates import build_shapes
 from oneleader.modelcheck.proof.inference.cone_of_influence import find_atom_dependencies
 from oneleader.modelcheck.proof.inference.quorum_lemmas import build_quorum_lemmas
-from oneleader.modelcheck.proof.prove import Proof, ProofOptions, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source

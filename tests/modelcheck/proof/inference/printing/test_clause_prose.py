@@ -26,7 +26,7 @@ from oneleader.modelcheck.proof.inference.printing.word_forms import (
     negate_predicate,
     with_article,
 )
-from oneleader.modelcheck.proof.prove import append_clauses
+from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, State

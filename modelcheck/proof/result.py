@@ -1,0 +1,101 @@
+"""Define the result of a proof attempt."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+
+from oneleader.modelcheck.proof.discharge import SizeProof
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.inference.printing.clause_prose import (
+    ClauseDeclaration,
+)
+from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
+from oneleader.modelcheck.proof.scope import (
+    Assumptions,
+    expand_size,
+    make_proof_setting,
+)
+from oneleader.modelcheck.proof.statements import (
+    describe_claims_under,
+    extract_claim_names,
+)
+from oneleader.modelcheck.semantics.properties import (
+    property_names,
+)
+from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
+
+
+@dataclass(frozen=True)
+class InvariantGap:
+    """A property that a step violates despite the invariant.
+
+    `wanted` holds clauses that would exclude this counterexample, each with a step that does not preserve it.
+    """
+
+    broken: str
+    step: str
+    wanted: tuple[tuple[ClauseDeclaration, str], ...]
+
+
+@dataclass(frozen=True)
+class Proof:
+    """The result of a proof attempt, successful or not.
+
+    `protocol` is the spec with the invariant appended, and `clauses` names the properties that form the invariant.
+
+    A proof covers the properties that exclude exactly the faults in `without`, and assumes that those faults do not
+    occur. If `without` is empty, it covers the properties stated under all `faults`, and `beside` holds the proofs of
+    the other groups.
+    """
+
+    original: Protocol
+    protocol: Protocol
+    clauses: tuple[str, ...]
+    found: tuple[ClauseDeclaration, ...]
+    sizes: tuple[SizeProof, ...]
+    solver: str
+    network: Network
+    faults: tuple[Fault, ...]
+    unproved: tuple[str, ...]
+    without: frozenset[FaultKind] = frozenset()
+    beside: tuple[Proof, ...] = ()
+    lacking: InvariantGap | None = None
+    was_out_of_time: bool = False
+    recovery: tuple[RecoveryProof, ...] = ()
+
+    @property
+    def parts(self) -> tuple[Proof, ...]:
+        return (self, *self.beside)
+
+    @property
+    def shown(self) -> bool:
+        """Whether the properties of this part are proved for all sizes."""
+        return bool(self.sizes) and all(size.proved for size in self.sizes)
+
+    @property
+    def proved(self) -> bool:
+        """Whether the properties of all parts are proved for all sizes."""
+        return all(part.shown for part in self.parts)
+
+    @property
+    def not_decided(self) -> list[str]:
+        """The properties of the spec that are not proved for every requested size."""
+        proved = {
+            name for part in self.parts if part.shown for name in extract_claim_names(describe_proof_claims(part))
+        }
+        counts = Counter(recovery.goal for recovery in self.recovery)
+        proved |= {goal for goal, count in counts.items() if count == len(self.sizes)}
+        return [name for name in property_names(self.original) if name not in proved]
+
+    @property
+    def assumptions(self) -> Assumptions:
+        return Assumptions(self.network, self.faults, self.without)
+
+    def setting(self, size: int | None) -> Setting:
+        return make_proof_setting(self.protocol, expand_size(self.protocol, size), self.assumptions)
+
+
+def describe_proof_claims(proof: Proof) -> tuple[str, ...]:
+    """Return `name: definition` for each property that this part of a proof covers."""
+    return describe_claims_under(proof.original, proof.assumptions)
