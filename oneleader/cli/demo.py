@@ -42,9 +42,9 @@ def run(request: DemoOptions) -> None:
         steps = parse_script(request.script, names)
     except ScriptError as error:
         fail(f"--script: {error}")
+    reject_given_constants(protocol, "demo")
     print_warnings(protocol, request.spec or DEFAULT)
     changes = bool(find_founder_variables(protocol))
-    reject_given_constants(protocol, "demo")
     files = emit(protocol, PACKAGE).files
     with (
         exit_on_error("the demo's temporary directory"),
