@@ -13,6 +13,7 @@ from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
+from tests.support.commands import run_cli
 
 # A model with N nodes has 2^N states.
 SPEC = """protocol flags
@@ -55,6 +56,13 @@ def test_small_sizes_are_checked_first_and_large_ones_skipped():
     ]
     assert verdict.explorations[2].reason == no_compiler.TOO_MANY_STATES
     assert (verdict.answer, verdict.skipped) == (Answer.UNKNOWN, ("6 nodes",))
+
+
+def test_next_step_is_a_compiler_and_not_a_greater_depth(tmp_path):
+    (tmp_path / "flags.elect").write_text(SPEC.format(most=6))
+    text = run_cli("check", "flags.elect", cwd=tmp_path).stdout
+    assert "Install a C compiler" in text
+    assert "--depth" not in text
 
 
 def test_all_checks_of_a_command_share_the_limit():
