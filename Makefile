@@ -31,9 +31,10 @@ $(VENV)/bin/python:
 	@$(PYTHON) -m venv $(VENV) \
 	    || { rm -rf $(VENV); echo "$(PYTHON) cannot make a virtual environment (on Debian: apt install python3-venv)" >&2; exit 1; }
 
+# Most modules of the dependencies are never imported, so compiling them all would double the installation time.
 $(RUNTIME): pyproject.toml constraints.txt | $(VENV)/bin/python
 	@echo "Installing Oneleader and what it needs into $(VENV)/, which takes less than a minute"
-	@$(call install,'.[recheck]')
+	@$(call install,'.[recheck]' --no-compile)
 	@touch $@
 
 $(DEV): pyproject.toml constraints.txt | $(VENV)/bin/python
