@@ -75,8 +75,9 @@ def test_wheel_dependencies_match_runtime() -> None:
     assert REQUIRES in project["dependencies"]
     assert project["requires-python"] == PYTHON
     assert project["optional-dependencies"]["metrics"] == [EXTRAS["metrics"]]
-    assert set(EXTRAS) == {"certificates", "metrics", "uvloop", "etcd", "zookeeper", "kubernetes", "consul"}
-    for extra in ("certificates", "etcd", "zookeeper", "kubernetes", "consul"):
+    services = ("postgresql", "etcd", "zookeeper", "kubernetes", "consul")
+    assert set(EXTRAS) == {"certificates", "metrics", "uvloop", *services}
+    for extra in ("certificates", *services):
         assert project["optional-dependencies"][extra] == [EXTRAS[extra]]
 
 
