@@ -79,8 +79,8 @@ class Lock:
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = None if timeout is None else convert_to_seconds(timeout, "timeout", 0)
         self._tls, self._insecure = tls, insecure
-        self._blocks: OpenBlocks[contextlib.AbstractContextManager[Lease]] = OpenBlocks()
-        self._async_blocks: OpenBlocks[contextlib.AbstractAsyncContextManager[Lease]] = OpenBlocks()
+        self._blocks: OpenBlocks[contextlib.AbstractContextManager[Lease]] = OpenBlocks(are_exclusive=True)
+        self._async_blocks: OpenBlocks[contextlib.AbstractAsyncContextManager[Lease]] = OpenBlocks(are_exclusive=True)
         self._create_client()  # validates the URL's options without connecting
         install_handler()  # now, because the block may run in a thread that cannot
 
