@@ -127,7 +127,14 @@ class Once:
         def run(*args: Any, **kwargs: Any) -> Any:
             call = bind(args, kwargs)
             with self._claim() as claim:
-                return None if claim is None else call(claim)
+                result = None if claim is None else call(claim)
+                if inspect.iscoroutine(result):
+                    result.close()
+                    raise TypeError(
+                        f"the job {self.name!r} returned a coroutine, which would run after the claim has ended; "
+                        "apply Once directly to an `async def` function"
+                    )
+                return result
 
         async def run_async(*args: Any, **kwargs: Any) -> Any:
             call = bind(args, kwargs)

@@ -239,3 +239,13 @@ def test_wrong_call_does_not_use_up_the_slot(file_url: str) -> None:
     with pytest.raises(TypeError):
         job()
     assert job(3) == 3
+
+
+def test_coroutine_that_is_not_awaited_does_not_complete_the_slot(file_url: str) -> None:
+    async def send_reports() -> None:
+        pytest.fail("ran without a claim")
+
+    job = Once(file_url, "a", per="1h", at=NOON, guarantee="at-least-once")(lambda: send_reports())
+    with pytest.raises(TypeError):
+        job()
+    assert try_claim(file_url, "a", guarantee="at-least-once") == Claim(NOON, 2)
