@@ -65,6 +65,7 @@ class _Supervisor:
         self._child: subprocess.Popen[bytes] | None = None
         self._is_waiting = True
         self._stop_signal: int | None = None
+        self._must_suspend = False
 
     @contextlib.contextmanager
     def handle_signals(self) -> Iterator[None]:
@@ -78,7 +79,14 @@ class _Supervisor:
 
     def run(self, variables: Mapping[str, str], may_run: Callable[[], bool], grace: float) -> int | None:
         """Return the command's exit status as a shell would, or None if it was stopped and should run again."""
-        self._is_waiting = False
+        self._is_waiting = self._must_suspend = False
+        previous = signal.signal(signal.SIGTSTP, self._request_suspension)
+        try:
+            return self._run(variables, may_run, grace)
+        finally:
+            signal.signal(signal.SIGTSTP, previous)
+
+    def _run(self, variables: Mapping[str, str], may_run: Callable[[], bool], grace: float) -> int | None:
         launcher = sys.executable, "-IS", exec_with_parent.__file__, str(os.getpid())
         child = subprocess.Popen((*launcher, *self._line), env={**os.environ, **variables}, start_new_session=True)
         self._child = child
@@ -88,9 +96,10 @@ class _Supervisor:
             while child.poll() is None and may_run():
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     child.wait(CHECK_INTERVAL_SECONDS)
+                if self._must_suspend:
+                    self._suspend(may_run)
             if child.returncode is not None:
                 return child.returncode if child.returncode >= 0 else 128 - child.returncode
-            log.warning("stopping %s, because the lock was lost", self._line[0])
             self._signal_group(signal.SIGTERM)
             with contextlib.suppress(subprocess.TimeoutExpired):
                 child.wait(grace)
@@ -98,8 +107,23 @@ class _Supervisor:
             self._signal_group(signal.SIGKILL)  # also kills any processes it left behind
             child.wait()
             self._child = None
+        # This comes last, because logging blocks while nobody reads the standard error stream.
+        log.warning("stopped %s, because the lock was lost", self._line[0])
         self._is_waiting = True
         return None if self._stop_signal is None else 128 + self._stop_signal
+
+    def _request_suspension(self, *_: object) -> None:
+        self._must_suspend = True
+
+    def _suspend(self, may_run: Callable[[], bool]) -> None:
+        """Suspend the command and this process for Ctrl-Z, which does not reach the command's session by itself."""
+        self._must_suspend = False
+        self._signal_group(signal.SIGSTOP)
+        signal.signal(signal.SIGTSTP, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGTSTP)
+        signal.signal(signal.SIGTSTP, self._request_suspension)
+        if may_run():
+            self._signal_group(signal.SIGCONT)
 
     def _handle_signal(self, number: int, _: object) -> None:
         self._signal_group(number)

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -37,9 +38,9 @@ class Store:
 
 
 @contextlib.contextmanager
-def start_python(*arguments: str, cwd: Path = ROOT) -> Iterator[subprocess.Popen[str]]:
+def start_python(*arguments: str, cwd: Path = ROOT, **options: Any) -> Iterator[subprocess.Popen[str]]:
     command = (sys.executable, *arguments)
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENVIRONMENT, cwd=cwd) as process:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=ENVIRONMENT, cwd=cwd, **options) as process:
         try:
             yield process
         finally:

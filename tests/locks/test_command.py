@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import signal
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -11,6 +14,7 @@ import pytest
 from oneleader import Lock
 from tests.locks.stores_support import start_python
 from tests.support.commands import run_cli
+from tests.support.waiting import eventually
 
 RUN = ("-m", "oneleader", "run")
 LONG_SLOT = ("--once-per", "270000h")
@@ -95,3 +99,39 @@ def test_command_is_stopped_on_loss_and_restarted_with_new_token(file_url: str) 
         assert first_token < lease.token < int(process.stdout.readline().split()[0])
         with pytest.raises(ProcessLookupError):
             os.kill(pid, 0)
+
+
+def is_stopped(pid: int) -> bool:
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "T"
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_command_is_suspended_with_its_supervisor(file_url: str, is_lost: bool) -> None:
+    script = "trap 'echo resumed' CONT; sleep 600 & echo $$; wait; wait"
+    arguments = file_url, "--name", "a", "--ttl", "2s" if is_lost else "1h", "--", "sh", "-c", script
+    with start_python(*RUN, *arguments, process_group=0) as process:  # An orphaned group would ignore SIGTSTP.
+        pid = int(process.stdout.readline())
+        try:
+            process.send_signal(signal.SIGTSTP)
+            eventually(lambda: is_stopped(pid) and is_stopped(process.pid), "both processes to stop")
+            with Lock(file_url, "a") if is_lost else contextlib.nullcontext():
+                process.send_signal(signal.SIGCONT)
+            line = process.stdout.readline().strip()
+            assert line.isdecimal() if is_lost else line == "resumed"
+        finally:
+            process.terminate()
+            process.send_signal(signal.SIGCONT)
+            process.wait()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_command_is_stopped_on_loss_while_the_log_is_blocked(file_url: str, tmp_path: Path) -> None:
+    script = "echo $$; exec yes >&2"
+    arguments = file_url, "--name", "a", "--ttl", "2s", "--", "sh", "-c", script
+    with start_python(*RUN, *arguments, stderr=subprocess.PIPE) as process:
+        pid = int(process.stdout.readline())
+        (tmp_path / "locks").rename(tmp_path / "moved")
+        assert eventually(lambda: not Path(f"/proc/{pid}").exists(), "the command to stop")
