@@ -12,13 +12,14 @@ import logging
 import os
 import random
 from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any
 
 from oneleader.runtime.at_work import run_node
 from oneleader.runtime.config import Settings
 from oneleader.runtime.node import Node, NodeFailedError
 from oneleader.runtime.process import Process
-from oneleader.runtime.storage import StorageInUseError
+from oneleader.runtime.storage import StorageError, StorageInUseError
 from oneleader.runtime.term import Term
 
 log = logging.getLogger("oneleader")
@@ -96,13 +97,15 @@ class NodeRunner:
 
     async def _take_over(self, stack: contextlib.AsyncExitStack) -> Node | None:
         """Open the node on `stack` once its state file is free. Return None if it is stopped first, or fails."""
-        me, has_warned = self._settings.me, False
+        me, state, has_warned = self._settings.me, Path(self._settings.config.state), False
         log.info("process %d is standing by, because %s is in use", os.getpid(), self._settings.config.state)
         while True:
             await asyncio.sleep(RETRY_SECONDS * random.SystemRandom().uniform(0.5, 1.5))
             if self._stop.is_set():
                 return None
             try:
+                if not state.exists():  # A new file would forget the votes and tokens of the running node.
+                    raise StorageError(f"the state file {state} was deleted while another process was using it")
                 node = await stack.enter_async_context(run_node(self._settings, self._process))
             except StorageInUseError:
                 continue

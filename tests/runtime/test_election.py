@@ -111,6 +111,18 @@ def test_standby_reports_a_failed_takeover(tmp_path):
             pass
 
 
+def test_standby_does_not_replace_a_deleted_state_file(tmp_path):
+    config = configure(tmp_path)
+    with Election(config) as first, Election(config) as standby:
+        with first.leadership(SECONDS) as leading:
+            leading.keep()
+        tmp_path.joinpath("web-0.state-journal").unlink()
+        tmp_path.joinpath("web-0.state").unlink()
+        first.close()
+        with pytest.raises(NodeFailedError, match="deleted"), standby.leadership(SECONDS) as successor:
+            pytest.fail(f"token {successor.token} follows token {leading.token}")
+
+
 def test_http_is_served_or_reported(tmp_path, caplog):
     (port,) = free_ports(1)
     election = AsyncElection(configure(tmp_path, http=f"127.0.0.1:{port}"))
