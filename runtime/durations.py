@@ -25,6 +25,7 @@ SECONDS_PER_UNIT: Final = {
     "s": Fraction(1),
     "m": Fraction(60),
     "h": Fraction(3600),
+    "d": Fraction(86400),
 }
 # The number of digits is limited so that arithmetic on a duration cannot overflow to infinity.
 _NUMBER: Final = r"(?:[0-9]{1,12}(?:\.[0-9]{0,30})?|\.[0-9]{1,30})"
@@ -43,7 +44,7 @@ class DurationError(Exception):
 def parse_duration(text: str) -> float:
     """Convert a duration such as `150 ms`, `16.1s`, `2 min` or `1m30s` to seconds.
 
-    The grammar is that of Go's `time.ParseDuration` without a sign. It also allows spaces and the unit `min`.
+    The grammar is that of Go's `time.ParseDuration` without a sign. It also allows spaces and the units `min` and `d`.
 
     Raises:
         DurationError: `text` is not a duration. The message shows valid examples.

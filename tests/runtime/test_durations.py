@@ -65,6 +65,8 @@ def test_timer_summary_marks_spec_defaults() -> None:
         ("2m", 120),
         ("2 min", 120),
         ("1m30s", 90),
+        ("1d", 86400),
+        ("1d12h", 129600),
         ("1 min 30 s", 90),
         ("16.1s", 16.1),
         (" 150 ms ", 0.15),
