@@ -50,6 +50,7 @@ _REDIS = ("redis", "rediss")
 _SET_LOCK = 'set lock = "NAME"'
 _DATABASE = re.compile(r"[0-9]{1,9}")
 _LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{1,5})?")
+_SQLALCHEMY_DRIVER = re.compile(r"^postgresql\+[a-z0-9_]+://")
 _DNS_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 
 
@@ -110,8 +111,12 @@ def parse_lock_url(text: str, lock: str | None = None) -> LockUrl:
     Raises:
         CoordinationUrlError: The URL or the name is invalid. The message does not contain the password.
     """
+    if not isinstance(text, str):
+        raise CoordinationUrlError(f"not the URL of a lock service: expected a string, got {type(text).__name__}")
+    if not isinstance(lock, str | None):
+        raise CoordinationUrlError(f"invalid lock name {lock!r}: expected a string")
     try:
-        parts = urlsplit(text)
+        parts = urlsplit(_SQLALCHEMY_DRIVER.sub("postgresql://", text))
     except ValueError:  # its message may quote the credentials
         raise CoordinationUrlError(
             "invalid URL: check the brackets, and percent-encode the user and password"
@@ -178,6 +183,8 @@ def suggest_leading_slash(key: str) -> str:
 
 
 def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
+    if not parts.scheme and parts.path.startswith("/"):
+        raise CoordinationUrlError("not the URL of a lock service; for a directory, put file:// before its path")
     if parts.scheme not in SCHEMES:
         schemes = ", ".join(f"{name}://" for name in SCHEMES)
         raise CoordinationUrlError(f"not the URL of a lock service; expected {schemes}")

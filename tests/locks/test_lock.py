@@ -121,6 +121,9 @@ def test_cancellation_propagates_and_releases(file_url: str) -> None:
     [
         ("mysql://127.0.0.1/app", {}, "postgresql://"),
         ("file://locks", {}, "three slashes"),
+        ("/locks", {}, "put file:// before"),
+        (Path("/locks"), {}, "expected a string, got PosixPath"),
+        (None, {}, "expected a string, got NoneType"),
         ("file:///locks?mode=1", {}, "unknown option"),
         ("postgresql://127.0.0.1/app?sslmod=require", {}, "sslmod"),
         ("file:///locks", {"ttl": 0}, "ttl"),
@@ -131,6 +134,11 @@ def test_cancellation_propagates_and_releases(file_url: str) -> None:
 def test_constructor_rejects_invalid_arguments(url: str, options: dict[str, object], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         Lock(url, "a", **options)
+
+
+def test_constructor_rejects_a_name_that_is_not_a_string(file_url: str) -> None:
+    with pytest.raises(ValueError, match="invalid lock name 5"):
+        Lock(file_url, 5)
 
 
 PROLOGUE = (
