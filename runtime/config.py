@@ -180,6 +180,8 @@ def load_settings(source: ConfigSource, kinds: Mapping[str, Process[Any, Any]], 
     if source is not None:
         return read_settings(Path(source), kinds, node)
     document, warnings = read_environment(KEYS)
+    if missing := [f"ONELEADER_{key.upper()}" for key in ("cluster", "state") if key not in document]:
+        raise ConfigError(f"missing environment variable: set {' and '.join(missing)}")
     try:
         settings = settings_of(_convert(document, node), kinds)
     except ConfigError as problem:

@@ -30,6 +30,11 @@ def read_toml(path: Path) -> dict[str, Any]:
     try:
         text = read_text(path)
     except OSError as problem:
+        if url := re.match(r"([a-z][a-z0-9+]+):/", str(path)):  # Only the scheme is shown, because of passwords.
+            raise ConfigError(
+                f"expected a configuration file, got a {url[1]}:// URL; for a lock service, use "
+                "oneleader.Lock(URL, NAME) or `oneleader run URL`"
+            ) from None
         raise ConfigError(f"{path}: {problem.strerror or problem}") from None
     except TextDecodeError as problem:
         raise ConfigError(str(problem)) from None

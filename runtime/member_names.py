@@ -94,6 +94,11 @@ def find_own_name(members: Mapping[str, str]) -> str:
     ):
         if len(matches) == 1:
             return matches[0]
+    for name, address in members.items():  # An invalid address may be the reason why no member matches.
+        try:
+            parse_address(address)
+        except AddressError as problem:
+            raise ConfigError(f"members.{name}: {problem}") from None
     reason = f", and the host name {own!r} does not identify one of {', '.join(members)}" if members else ""
     raise ConfigError(f"missing required key `node`{reason}; set `node` or ONELEADER_NODE")
 

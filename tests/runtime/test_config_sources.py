@@ -54,6 +54,8 @@ def test_settings_of_expands_the_node_name():
         ({"CLUSTR": "x"}, "did you mean ONELEADER_CLUSTER"),
         ({"TIMERS": "1 s"}, "ONELEADER_TIMERS_NAME"),
         ({"TIMERS_ELECTON": "1 s"}, "electon"),
+        ({"STATE": ""}, "set ONELEADER_STATE"),
+        ({"NODE": "", "MEMBERS": "node1=127.0.0.1"}, "members.node1: "),
         ({"INSECURE": "maybe"}, "insecure"),
         ({"NODE": "web-3"}, "web-3 is not listed"),
         ({"MEMBERS": "127.0.0.1:1,127.0.0.1:2"}, "expected NAME=HOST:PORT"),
@@ -78,6 +80,12 @@ def test_unrelated_variable_is_reported(set_variables):
 def test_mapping_rejects_unknown_keys():
     with pytest.raises(ConfigError, match="did you mean `http`"):
         load_settings({**MAPPING, "htp": "127.0.0.1:1"}, KINDS)
+
+
+def test_url_in_place_of_a_file_is_rejected_without_its_password():
+    with pytest.raises(ConfigError, match=r"oneleader\.Lock") as problem:
+        load_settings("postgresql://me:secret@127.0.0.1:1/app", KINDS)
+    assert "secret" not in str(problem.value)
 
 
 def test_command_line_reads_the_variables(set_variables, tmp_path):
