@@ -34,6 +34,13 @@ BEGIN = (
 
 def run_node(request: RunOptions) -> None:
     """Replace this process with a node that runs a command while it leads, or serves its status as a sidecar."""
+    if Path(request.config).is_dir():  # An empty argument, such as an unset shell variable, is the current directory.
+        fail(
+            f"expected a URL or a configuration file, got the directory {str(request.config)!r}; to keep a lock "
+            f"there, use {Path(request.config).absolute().as_uri()}"
+            if request.config
+            else "expected a URL or a configuration file, got an empty argument"
+        )
     for name in URL_OPTIONS:
         if getattr(request, name) not in (None, False):
             fail(f"{name_flag(name)} applies only to the URL of a lock service, not to a configuration file")

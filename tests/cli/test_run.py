@@ -78,3 +78,14 @@ def test_run_reports_missing_config_before_generating(
         command.run_node(RunOptions(Path("missing.toml"), ("./work",)))
     assert ended.value.exit_code == 2
     assert capsys.readouterr().err == "oneleader: missing.toml: No such file or directory\n"
+
+
+@pytest.mark.parametrize(("config", "advice"), [("/", "file:///"), ("", "empty argument")])
+def test_run_rejects_a_directory_before_generating(
+    config: str, advice: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(command, "get_cached_package", lambda _: pytest.fail("a node is generated"))
+    with pytest.raises(Exit) as ended:
+        command.run_node(RunOptions(config, ("./work",)))
+    assert ended.value.exit_code == 2
+    assert advice in capsys.readouterr().err
