@@ -25,8 +25,9 @@ from oneleader.modelcheck.proof.inference.printing.clause_prose import (
     ClauseDeclaration,
     declare_relational_invariant,
 )
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
-from oneleader.modelcheck.proof.inference.relational.search import infer_relational_invariant
+from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant, infer_relational_invariant
 from oneleader.modelcheck.proof.inference.search import ALL_SIZES, SIZES, InferenceResult, infer, with_weakest_network
 from oneleader.modelcheck.proof.inferred_clauses import (
     append_clauses,
@@ -173,9 +174,7 @@ def _prove_group(
         if own.shown:
             return own
     until = wanted.until
-    relational_proof = (
-        _prove_relationally(protocol, wanted, assumptions, notify) if has_paxos_acceptors(protocol) else None
-    )
+    relational_proof = _prove_relationally(protocol, wanted, assumptions, notify)
     if relational_proof is not None and _is_best_possible(relational_proof):
         return relational_proof
     inferred_proof = _prove_by_inference(protocol, wanted, settings, assumptions, notify, known, until)
@@ -183,35 +182,46 @@ def _prove_group(
 
 
 def _prove_relationally(protocol: Protocol, wanted: ProofOptions, under: Assumptions, notify: Tell) -> Proof | None:
-    """Try a relational invariant, which tracks the values that messages carry, in half of the remaining time."""
-    # On other networks, the message that a value came from soon disappears.
-    if protocol.timed or not under.network.is_growing_set:
+    """Try a relational invariant in half of the remaining time, if the spec is one that the search is meant for."""
+    is_election = protocol.leader is not None and bool(list_collected_messages(protocol))
+    # On other networks, the message that a vote or a value came from soon disappears.
+    if protocol.timed or not under.network.is_growing_set or not (is_election or has_paxos_acceptors(protocol)):
         return None
-    notify("searching for an inductive invariant that tracks the origin of values")
+    notify("searching for an inductive invariant that tracks the origin of values and votes")
     halfway = deadline_after((wanted.until.at - time.monotonic()) / 2)
+    trials: list[Proof] = []
+
+    def is_enough(invariant: RelationalInvariant) -> bool:
+        trials.append(_discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+        return not _needs_larger_world(trials[-1])
+
     try:
         with enforce_deadline(halfway.extend(GRACE_SECONDS)):
-            invariant = infer_relational_invariant(
-                _make_search_settings(protocol, under), find_singleton_kinds(protocol), notify, halfway
-            )
+            settings = _make_search_settings(protocol, under)
+            invariant = infer_relational_invariant(settings, find_singleton_kinds(protocol), notify, halfway, is_enough)
     except (DeadlineExceededError, UnprovableError):
-        return None
-    if invariant is None:
-        return None
+        invariant = None
+    if invariant is None or (trials and not _needs_larger_world(trials[-1])):
+        return trials[-1] if trials else None
+    return _choose_best(trials, _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+
+
+def _needs_larger_world(proof: Proof) -> bool:
+    """Return whether a proof fails only at sizes above the one at which its invariant was found."""
+    failed = [size.size for size in proof.sizes if not size.proved and not size.refused]
+    is_any_proved = any(size.size is None and size.proved for size in proof.sizes)
+    return bool(failed) and not is_any_proved and all(size is None or size > SIZES[0] for size in failed)
+
+
+def _discharge_relational_invariant(
+    protocol: Protocol, invariant: RelationalInvariant, wanted: ProofOptions, under: Assumptions, notify: Tell
+) -> Proof:
     printed_clauses, clauses, needs = declare_relational_invariant(protocol, invariant, under.without)
     extended = append_clauses(protocol, printed_clauses)
     sizes = _discharge_sizes(extended, list(clauses), wanted, under, notify, needs)
+    solver, missing = z3_version(), _list_open_goals(sizes)
     return Proof(
-        protocol,
-        extended,
-        clauses,
-        printed_clauses,
-        sizes,
-        z3_version(),
-        under.network,
-        under.faults,
-        _list_open_goals(sizes),
-        under.without,
+        protocol, extended, clauses, printed_clauses, sizes, solver, under.network, under.faults, missing, under.without
     )
 
 
@@ -304,6 +314,9 @@ def _prove_by_inference(
         elif last is None and round_settings is settings and not effort:
             unproved = found
             for worse in iter_weaker_networks(protocol, assumptions):
+                relational_proof = _prove_relationally(protocol, wanted, worse, notify)
+                if relational_proof is not None and _is_best_possible(relational_proof):
+                    return relational_proof
                 on_worse = _infer_on_network(protocol, worse, notify, until, partial(is_enough, under=worse))
                 if trials and _is_best_possible(trials[-1]):
                     return trials[-1]

@@ -11,6 +11,6 @@
    one that also loses and duplicates them. This is skipped if the spec is timed or a property mentions messages.
 7. As a last resort, clauses about two messages are tried for up to two minutes.
 
-For protocols with Paxos-like acceptors, the search in `relational` runs first, for at most half of the time. It needs
-`network: loss, duplication, reordering`, and does not support ballots that are pairs.
+For elections that count votes, and for protocols with Paxos-like acceptors, the search in `relational` runs first, for
+at most half of the time. It needs `network: loss, duplication, reordering`. On another network it runs in step 6.
 """

@@ -169,6 +169,11 @@ def substitute_self(part: Any, process: Expression) -> Any:
     return with_parts(part, lambda child: substitute_self(child, process))
 
 
+def substitute_part(part: Any, old: object, new: object) -> Any:
+    """Substitute `new` for every occurrence of `old` in an expression."""
+    return new if part == old else with_parts(part, lambda child: substitute_part(child, old, new))
+
+
 def equality(left: Expression, right: Expression) -> Expression:
     return Compare(Comparison.EQUAL, left, right)
 

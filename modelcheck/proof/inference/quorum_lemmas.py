@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
-from oneleader.modelcheck.proof.inference.atom import equality, substitute_self
+from oneleader.modelcheck.proof.inference.atom import equality, substitute_part, substitute_self
 from oneleader.modelcheck.proof.inference.cone_of_influence import DependencyNode, find_atom_dependencies
 from oneleader.modelcheck.proof.inference.invariant_atoms import build_atoms
-from oneleader.spec.fields import with_parts
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Apply,
@@ -66,7 +64,7 @@ def _iter_leader_lemmas(
     who, token = Local(WHO, "n", ProcessType(leader.kind)), Local(TOKEN, "t", NAT)
     if leader.elected_by is not None and leader.elected_by.type == definition.parameters[0].type:
         # Replace the leader's current token with the token that it led with.
-        general = substitute_self(_substitute(leader.elected_by, leader.token, token), who)
+        general = substitute_self(substitute_part(leader.elected_by, leader.token, token), who)
         yield LeaderQuantification(Quantifier.FORALL, who, token, Apply(definition.name, None, (general,), BOOL))
     for quorum in _iter_quorum_conditions(protocol, definition, who, (token,), allowed):
         yield LeaderQuantification(Quantifier.FORALL, who, token, quorum)
@@ -120,7 +118,3 @@ def _iter_quorum_effects(protocol: Protocol, definition: Definition) -> Iterator
                 if isinstance(value.type, BoolType | EnumType) and value.value:
                     place = Read(Self(ProcessType(routine.kind)), part.variable, value.type)
                     yield routine.kind, place if value.value is True else equality(place, value)
-
-
-def _substitute(part: Any, old: object, new: object) -> Any:
-    return new if part == old else with_parts(part, lambda child: _substitute(child, old, new))

@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.inference.printing.clause_names import (
 from oneleader.modelcheck.proof.inference.printing.clause_order import arrange_clause
 from oneleader.modelcheck.proof.inference.printing.clause_text import ClauseWriter
 from oneleader.modelcheck.proof.inference.printing.fact_names import describe_invariant_part
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.relational.queries import InvariantPart
 from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
 from oneleader.spec.format import format_source
@@ -65,8 +66,9 @@ def declare_relational_invariant(
     for part in found.parts:
         if not isinstance(part, str):
             role = describe_invariant_part(part)
+            expression = part.printed if isinstance(part, Lemma) and part.printed is not None else part.expression
             declarations[part] = ClauseDeclaration(
-                _choose_unused_name(role, taken), role.text, ClauseWriter(protocol).renamed(part.expression), without
+                _choose_unused_name(role, taken), role.text, ClauseWriter(protocol).renamed(expression), without
             )
             taken.add(declarations[part].name)
 

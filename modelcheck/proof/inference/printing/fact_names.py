@@ -1,7 +1,8 @@
-"""Describe and name relational clauses, as in `of each promise and its sender: ballot, promised`."""
+"""Describe and name relational clauses, as in `relates ballot and promised of each promise message and its sender`."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.atom import get_process_kind
@@ -9,48 +10,56 @@ from oneleader.modelcheck.proof.inference.printing.clause_names import ClauseDes
 from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
-from oneleader.spec.protocol import Local, Read
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import Expression, IsArmed, Local, Read
 from oneleader.spec.types import ProcessType
 
 
 def describe_invariant_part(part: Clause | Lemma) -> ClauseDescription:
     if isinstance(part, Lemma):
         return ClauseDescription(part.role, (truncate_name(slugify(part.name)),))
-    frame = part.frame
-    sides = (frame.values[at] for at in sorted(part.spoken))
-    names = dict.fromkeys(
-        operand.variable if isinstance(operand, Read) else operand.name
-        for operand in sides
-        if isinstance(operand, Read) or (isinstance(operand, Local) and not isinstance(operand.type, ProcessType))
-    )
-    subjects = [f"each {_describe_fact(fact)}" for fact in frame.facts]
-    if frame.joined is not None:
-        who = _describe_joined_process(frame.facts[0], frame.joined)
-        subjects[1] = (
-            who if frame.facts[1].form is Form.PROCESS else f"{subjects[1]}, of one {_get_kind(frame.facts[1])}"
-        )
-    text = f"of {' and '.join(subjects)}" + (f": {', '.join(names)}" if names else "")
-    named = [fact.of or "led" for fact in frame.facts if fact.form is not Form.PROCESS]
-    return ClauseDescription(text, (truncate_name(slugify(" ".join((*named, " and ".join(names) or "ends")))),))
+    names = list(dict.fromkeys(name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])))
+    listed = " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:]))) or "the processes"
+    text = f"{'relates' if len(names) > 1 else 'restricts'} {listed} of {_describe_subjects(part)}"
+    facts = dict.fromkeys(fact.of or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS)
+    is_pair = len({fact.name for fact in part.frame.facts}) < len(part.frame.facts)
+    words = (*facts, "pair" if is_pair else "", " and ".join(names) or "processes")
+    return ClauseDescription(text, (truncate_name(slugify(" ".join(words))),))
 
 
-def _get_kind(fact: Fact) -> str:
-    return get_process_kind(fact.bound[0])
+def _iter_names(value: Expression) -> Iterator[str]:
+    """Yield the names of the variables, timers and message fields that a value mentions."""
+    if isinstance(value, Local) and not isinstance(value.type, ProcessType):
+        yield value.name
+    for part in walk_nodes(value):
+        if isinstance(part, Read | IsArmed):
+            yield part.variable if isinstance(part, Read) else f"{part.timer} timer"
+
+
+def _describe_subjects(clause: Clause) -> str:
+    first, *others = clause.frame.facts
+    if not others:
+        return f"each {_describe_fact(first)}"
+    (second,), joined = others, clause.frame.joined
+    if joined is None:
+        return f"each {_describe_fact(first)} and each {_describe_fact(second)}"
+    if second.form is not Form.PROCESS:
+        kind = get_process_kind(second.bound[0])
+        return f"each {_describe_fact(first)} and each {_describe_fact(second)} of the same {kind}"
+    if first.form is Form.MESSAGE:
+        return f"each {_describe_fact(first)} and its {('sender', 'receiver')[joined]}"
+    return f"each {_describe_fact(first)}"
 
 
 def _describe_fact(fact: Fact) -> str:
     match fact.form:
-        case Form.PROCESS | Form.MESSAGE:
+        case Form.PROCESS:
             return fact.of
+        case Form.MESSAGE:
+            return f"{fact.of} message"
         case Form.MEMBER:
-            return f"set of {fact.of}"
+            return f"member of {fact.of}"
         case Form.LED:
-            return "token of a past leader"
+            return "past leader"
         case _:
             assert_never(fact.form)
-
-
-def _describe_joined_process(fact: Fact, place: int) -> str:
-    if fact.form is Form.MESSAGE:
-        return ("its sender", "its receiver")[place]
-    return "its members" if fact.form is Form.MEMBER else "the leader"

@@ -173,6 +173,30 @@ class BackwardSearch:
                 )
                 used[place] = tuple(hypothesis for hypothesis in dict.fromkeys((*sure, *others)) if hypothesis in core)
 
+    def drop_redundant_parts(self) -> None:
+        """Remove each part whose uses can be proved from the other parts, most complex first.
+
+        Raises:
+            DeadlineExceededError: The deadline has passed.
+        """
+        for part in sorted((aim for aim in self.wanted() if not isinstance(aim, Goal)), key=weight, reverse=True):
+            self.until.check()
+            wanted = [aim for aim in self.wanted() if aim != part]
+            others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=weight)
+            uses = [
+                (aim, *query) for aim in wanted for query in self._iter_queries(aim) if part in self.used[aim][query[1]]
+            ]
+            replacements = []
+            for aim, world, place, violation in uses:
+                core = world.core(violation, others)
+                if core is None:
+                    break
+                replacements.append((aim, world, place, violation, core))
+            else:
+                for aim, world, place, violation, core in replacements:
+                    minimal = _minimize_core(world, violation, [], others, core)
+                    self.used[aim][place] = tuple(hypothesis for hypothesis in others if hypothesis in minimal)
+
     def _iter_queries(self, aim: ProofGoal) -> Iterator[tuple[WorldQueries, WorldStep, list[int]]]:
         for at, world in enumerate(self.worlds):
             for step, name, violation in world.iter_violations(aim):

@@ -6,20 +6,34 @@ A fact is a process, an in-flight message, a member of a process's set, or a pas
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from typing import assert_never
 
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.proof.inference.atom import Sample, get_process_kind, is_narrow
+from oneleader.modelcheck.proof.inference.atom import (
+    Sample,
+    conjoin_expressions,
+    equality,
+    get_process_kind,
+    is_narrow,
+    substitute_self,
+)
+from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
+    Connective,
+    Constant,
     Everyone,
     Expression,
     LeaderQuantification,
     Local,
+    Logical,
     MessageQuantification,
+    Not,
     Protocol,
     Quantification,
     Quantifier,
@@ -51,6 +65,8 @@ Table = NDArray[np.int32]
 """One row per fact: the index of its state, followed by its columns."""
 Tables = Mapping[str, Table]
 """Tables by the name of their fact type."""
+Keys = NDArray[np.int64]
+HASH_MULTIPLIER = 1_000_003
 
 
 class Form(Enum):
@@ -70,20 +86,56 @@ class Fact:
         bound: Its variables. The first is its subject: the process, sender, member or past leader. The second is the
             receiver of a message or the owner of a set.
         columns: The values that clauses may compare, starting with the bound processes.
+        flags: The columns that have a fixed value, by index. They restrict the type to some of the messages.
+        request: For a reply, the request that it is joined with. `columns` then ends with the request's other columns.
+        ties: The pairs of a reply's column and a request's column, by index, that the join requires to be equal.
     """
 
     form: Form
     of: str
     bound: tuple[Local, ...]
     columns: tuple[Expression, ...]
+    flags: tuple[tuple[int, Constant], ...] = ()
+    request: Fact | None = None
+    ties: tuple[tuple[int, int], ...] = ()
 
     @property
     def name(self) -> str:
         whose = f"{get_process_kind(self.bound[1])}." if self.form is Form.MEMBER else ""
         return f"{self.form.value}/{whose}{self.of}"
 
+    @property
+    def is_derived(self) -> bool:
+        return bool(self.flags) or self.request is not None
+
+    def select_rows(self, tables: Tables) -> Table:
+        """Return the facts of this type, given the tables of the types that `list_fact_types` returns."""
+        rows = tables[self.name]
+        for at, constant in self.flags:
+            rows = rows[rows[:, 1 + at] == encode_table_value(constant.value, constant.type)]
+        if self.request is None:
+            return rows
+        requests = self.request.select_rows(tables)
+        own, other = ([0, *(1 + tie[side] for tie in self.ties)] for side in (0, 1))
+        left, right = match_keys(hash_rows(rows[:, own]), hash_rows(requests[:, other]))
+        return np.concatenate((rows[left], np.delete(requests[right], other, axis=1)), axis=1)
+
     def quantified(self, quantifier: Quantifier, body: Expression) -> Expression:
         """Quantify `body` over all facts of this type."""
+        conditions = [has_value(self.columns[at], constant) for at, constant in self.flags]
+        if self.request is None:
+            return self._bind(quantifier, _restrict(quantifier, conditions, body))
+        ties = [equality(self.request.columns[other], self.columns[own]) for own, other in self.ties]
+        if quantifier is Quantifier.EXISTS:  # Test the reply first, so that most replies need no search for a request.
+            parts = list(iter_conjuncts(body))
+            early = [part for part in parts if set(self.request.bound).isdisjoint(walk_nodes(part))]
+            conditions += early
+            body = conjoin_expressions([*ties, *(part for part in parts if part not in early)])
+        else:
+            body = _restrict(quantifier, ties, body)
+        return self._bind(quantifier, _restrict(quantifier, conditions, self.request.quantified(quantifier, body)))
+
+    def _bind(self, quantifier: Quantifier, body: Expression) -> Expression:
         first, *others = self.bound
         match self.form:
             case Form.PROCESS:
@@ -99,6 +151,42 @@ class Fact:
                 return LeaderQuantification(quantifier, first, others[0], body)
             case _:
                 assert_never(self.form)
+
+
+def _restrict(quantifier: Quantifier, conditions: list[Expression], body: Expression) -> Expression:
+    """Restrict the body of a quantifier to the values that satisfy `conditions`."""
+    if not conditions:
+        return body
+    if quantifier is Quantifier.EXISTS:
+        return conjoin_expressions([*conditions, *iter_conjuncts(body)])
+    match body:
+        case Logical(Connective.IMPLIES, premise, conclusion):
+            return Logical(Connective.IMPLIES, conjoin_expressions([*conditions, *iter_conjuncts(premise)]), conclusion)
+    return Logical(Connective.IMPLIES, conjoin_expressions(conditions), body)
+
+
+def has_value(column: Expression, constant: Constant) -> Expression:
+    """Build the condition that a column has a value, without comparing a boolean to a constant."""
+    if isinstance(constant.value, bool):
+        return column if constant.value else Not(column)
+    return equality(column, constant)
+
+
+def hash_rows(rows: Table) -> Keys:
+    """Return a key for each row. A collision could mislead the search, but never the proof."""
+    keys = np.zeros(len(rows), dtype=np.int64)
+    for column in rows.T:
+        keys = keys * HASH_MULTIPLIER + column
+    return keys
+
+
+def match_keys(first: Keys, second: Keys) -> tuple[Keys, Keys]:
+    """Return the indices into `first` and into `second` of all pairs of equal keys."""
+    order = np.argsort(second)
+    begins, ends = np.searchsorted(second[order], first), np.searchsorted(second[order], first, side="right")
+    counts = ends - begins
+    left = np.repeat(np.arange(len(first)), counts)
+    return left, order[np.arange(len(left)) - np.repeat(np.cumsum(counts) - ends, counts)]
 
 
 def everyone(process: Local) -> Everyone:
@@ -136,7 +224,8 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     facts = []
     for kind in protocol.kinds:
         (process,) = bound(("p", ProcessType(kind.name)))
-        facts.append(Fact(Form.PROCESS, kind.name, (process,), (process, *iter_reads(process))))
+        conditions = (substitute_self(item, process) for item in list_state_conditions(protocol, kind.name))
+        facts.append(Fact(Form.PROCESS, kind.name, (process,), (process, *iter_reads(process), *conditions)))
     for message in protocol.messages:
         given = bound(("p", ProcessType(message.sender)), ("q", ProcessType(message.receiver)), *message.parameters)
         facts.append(
@@ -183,7 +272,9 @@ def _iter_rows(protocol: Protocol, fact: Fact, sample: Sample) -> Iterator[Seque
     match fact.form:
         case Form.PROCESS:
             for number, values in enumerate(sample.values[fact.of]):
-                yield number, *select_columns(fact.of, values)
+                stored = [number, *select_columns(fact.of, values)]
+                scope = replace(sample.scope, locals={fact.bound[0].identity: number})
+                yield *stored, *(evaluate(condition, scope) for condition in fact.columns[len(stored) :])
         case Form.MESSAGE:
             for packet in sample.sent[fact.of]:
                 yield [

@@ -6,7 +6,7 @@ that, for all such facts, at least one of a few comparisons holds.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, reduce
 from itertools import combinations, combinations_with_replacement, product
@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.candidates import rename_variables
 from oneleader.modelcheck.proof.inference.invariant_atoms import find_compared_constants
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -25,7 +26,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     Tables,
     comparison_sort,
     encode_table_value,
-    list_fact_types,
+    hash_rows,
+    match_keys,
 )
 from oneleader.spec.protocol import (
     Compare,
@@ -38,8 +40,9 @@ from oneleader.spec.protocol import (
     Not,
     Protocol,
     Quantifier,
+    Read,
 )
-from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, is_number
+from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4
 ANY_ORDERING = LESS | EQUAL | GREATER
@@ -102,8 +105,8 @@ class Frame:
     def false_in(self, tables: Tables) -> Truths:
         """Return which literals are false, with one row for each choice of facts from the same state."""
         constants, left, right, ways = self._arrays
-        rows = tables[self.facts[0].name]
-        rows = _join_tables(rows, tables[self.facts[1].name], self.joined) if len(self.facts) > 1 else rows[:, 1:]
+        first, *others = (fact.select_rows(tables) for fact in self.facts)
+        rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
             rows = _deduplicate_rows(rows)
         rows = np.concatenate((rows, np.broadcast_to(constants, (len(rows), len(constants)))), axis=1)
@@ -132,17 +135,8 @@ def _deduplicate_rows(rows: Table) -> Table:
 
 def _join_tables(first: Table, second: Table, joined: int | None) -> Table:
     """Join two tables on the state and, if `joined` is set, on that process."""
-    first_keys, second_keys = first[:, 0] << 8, second[:, 0] << 8
-    if joined is not None:
-        first_keys, second_keys = first_keys + first[:, 1 + joined], second_keys + second[:, 1]
-    order = np.argsort(second_keys)
-    begins, ends = (
-        np.searchsorted(second_keys[order], first_keys),
-        np.searchsorted(second_keys[order], first_keys, side="right"),
-    )
-    counts = ends - begins
-    left = np.repeat(np.arange(len(first)), counts)
-    right = order[np.arange(len(left)) - np.repeat(np.cumsum(counts) - ends, counts)]
+    own, other = ([0], [0]) if joined is None else ([0, 1 + joined], [0, 1])
+    left, right = match_keys(hash_rows(first[:, own]), hash_rows(second[:, other]))
     return np.concatenate((first[left, 1:], second[right, 1:]), axis=1)
 
 
@@ -189,9 +183,10 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
     There are frames for single facts and for pairs joined on a process. Unjoined pairs consist of a fact and a process,
     or of two facts of the same type.
     """
-    first, second = list_fact_types(protocol, 0), list_fact_types(protocol, 1)
+    first, second = list_all_fact_types(protocol, 0), list_all_fact_types(protocol, 1)
     numbers = sorted({0, *find_compared_constants(protocol)})
-    frames = [_make_frame((fact,), None, numbers) for fact in first if fact.form is not Form.MEMBER]
+    ordered = {ProcessType(kind.name) for kind in protocol.kinds if kind.ordered}
+    frames = [_make_frame((fact,), None, numbers, ordered) for fact in first if fact.form is not Form.MEMBER]
     for later, earlier in combinations_with_replacement(range(len(first)), 2):
         first_fact, second_fact = first[earlier], second[later]
         joins: list[int | None] = []
@@ -205,25 +200,29 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
             joins.append(1)
         if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later):
             joins.append(None)
-        frames += [_make_frame((first_fact, second_fact), joined, numbers) for joined in joins]
+        frames += [_make_frame((first_fact, second_fact), joined, numbers, ordered) for joined in joins]
     return tuple(frame for frame in frames if frame.literals)
 
 
-def _make_frame(facts: tuple[Fact, ...], joined: int | None, numbers: Sequence[int]) -> Frame:
+def _make_frame(
+    facts: tuple[Fact, ...], joined: int | None, numbers: Sequence[int], ordered: Collection[Type]
+) -> Frame:
     columns = [item for fact in facts for item in fact.columns]
     width = len(facts[0].columns)
+    fixed = {place * width + at for place, fact in enumerate(facts) for at, _ in fact.flags}
     pairs = product(range(width), range(width, len(columns))) if len(facts) > 1 else combinations(range(width), 2)
     constants: dict[Constant, int] = {}
     literals = []
     for at, column in enumerate(columns):
-        for constant in _list_constants(column, numbers):
+        for constant in _list_constants(column, numbers) if at not in fixed else ():
             place = len(columns) + constants.setdefault(constant, len(constants))
             literals += [Literal(at, place, ways, True) for ways in EQUALITY_MASKS]
     for left, right in pairs:
         item, other = columns[left].type, columns[right].type
-        if comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
+        are_stored = all(isinstance(columns[at], Local | Read) and at not in fixed for at in (left, right))
+        if are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
             is_plain = isinstance(item, ProcessType) and isinstance(other, ProcessType)
-            every = COMPARISONS if comparison_sort(item) == WIDE else EQUALITY_MASKS
+            every = COMPARISONS if comparison_sort(item) == WIDE or (is_plain and item in ordered) else EQUALITY_MASKS
             literals += [Literal(left, right, ways, is_plain) for ways in every]
     return Frame(facts, joined, tuple(constants), tuple(literals))
 

@@ -77,6 +77,8 @@ class Lemma:
     role: str
     has_origin: bool = False
     is_deep: bool = False
+    printed: Expression | None = None
+    """The expression to print and prove, if the search works on a simplified protocol."""
 
 
 @dataclass(frozen=True)
@@ -120,7 +122,7 @@ def _disjoin(parts: Sequence[Expression]) -> Expression:
     return reduce(lambda left, other: Logical(Connective.OR, left, other), parts)
 
 
-def _make_universal_implication(facts: Sequence[Fact], supposed: list[Expression], follows: Expression) -> Expression:
+def make_universal_implication(facts: Sequence[Fact], supposed: list[Expression], follows: Expression) -> Expression:
     body = Logical(Connective.IMPLIES, conjoin_expressions(supposed), follows) if supposed else follows
     return reduce(lambda inner, fact: fact.quantified(Quantifier.FORALL, inner), reversed(facts), body)
 
@@ -149,7 +151,7 @@ def iter_ownership_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 is_own = _disjoin([equality(column, substitute_self(item, who)) for item in (ZERO, *ballots)])
                 called = _describe_column(fact, column)
                 yield Lemma(
-                    _make_universal_implication([fact], [], is_own),
+                    make_universal_implication([fact], [], is_own),
                     f"own {called}",
                     f"the {called} is one of a {kind}'s own",
                 )
@@ -228,7 +230,7 @@ def iter_origin_lemmas(protocol: Protocol, tables: Tables) -> Iterator[tuple[Col
         role = f"{name}, with its {_get_column_name(other.columns[origin.number])}"
         yield (
             origin,
-            Lemma(_make_universal_implication([fact], [supposed], exists), name, role, has_origin=True, is_deep=True),
+            Lemma(make_universal_implication([fact], [supposed], exists), name, role, has_origin=True, is_deep=True),
         )
 
 
@@ -300,14 +302,14 @@ def iter_quorum_reached_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         if fact.form is not Form.PROCESS or fact.of != count.kind:
             continue
         enough = Apply(count.definition, None, (Read(fact.bound[0], count.variable, count.of),), BOOL)
-        for column in fact.columns[1:]:
+        for column in (item for item in fact.columns if isinstance(item, Read)):
             values = column.type.values if isinstance(column.type, EnumType) else ()
             for done in [equality(column, Constant(value, column.type)) for value in values] or _differs_from_initial(
                 protocol, column
             ):
                 name = f"{_get_column_name(column)} so enough {count.variable}"
                 yield Lemma(
-                    _make_universal_implication([fact], [done], enough), name, f"{count.variable} has reached a quorum"
+                    make_universal_implication([fact], [done], enough), name, f"{count.variable} has reached a quorum"
                 )
 
 
@@ -336,7 +338,7 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
             left = Not(_make_quorum_condition(count, member, _disjoin([may, *answered])))
             role = f"a superseded {_describe_column(older, value)} can no longer get a {count.definition}"
             yield Lemma(
-                _make_universal_implication([older, newer], supposed, left),
+                make_universal_implication([older, newer], supposed, left),
                 f"{_describe_column(older, value)} passed over",
                 role,
                 is_deep=True,
@@ -383,7 +385,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
                 exists = _require_second_process(protocol, fact, source, source.quantified(Quantifier.EXISTS, both))
                 role = f"{_get_column_name(column)} comes from a {source.of} that a {count.definition} has answered"
                 yield Lemma(
-                    _make_universal_implication([fact], _differs_from_initial(protocol, column), exists),
+                    make_universal_implication([fact], _differs_from_initial(protocol, column), exists),
                     f"{_get_column_name(column)} was chosen",
                     role,
                     has_origin=True,
@@ -404,7 +406,7 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
                 count, member, Compare(Comparison.GREATER_EQUAL, substitute_self(held, member), number)
             )
             role = f"a {count.definition} has reached the {_describe_column(source, number)}"
-            yield Lemma(_make_universal_implication([source], [], enough), f"{source.of} is backed", role)
+            yield Lemma(make_universal_implication([source], [], enough), f"{source.of} is backed", role)
         fact = next(
             candidate
             for candidate in list_fact_types(protocol)
@@ -415,11 +417,11 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
             for _, answered in _iter_answer_conditions(protocol, count, member, fact, column):
                 itself = [_make_inequality(member, fact.bound[0])] if _counts_itself(protocol, count) else []
                 each = Quantification(
-                    Quantifier.FORALL, member, gathered, _make_universal_implication([], itself, answered)
+                    Quantifier.FORALL, member, gathered, make_universal_implication([], itself, answered)
                 )
                 role = f"every member of {count.variable} has answered this {_get_column_name(column)}"
                 yield Lemma(
-                    _make_universal_implication([fact], [], each),
+                    make_universal_implication([fact], [], each),
                     f"{count.variable} answered",
                     role,
                     has_origin=True,

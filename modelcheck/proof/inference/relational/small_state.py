@@ -45,7 +45,6 @@ from oneleader.spec.protocol import (
     Not,
     Quantification,
     Quantifier,
-    Read,
 )
 from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
 
@@ -230,7 +229,7 @@ class State:
         values = np.zeros(literals.shape[1:], dtype=np.int32)
         for at, (column, options) in enumerate(zip(fact.columns, choices, strict=True)):
             values[at, : len(options)] = [value for value, _, _ in options]
-            whose = fact.bound.index(_get_column_variable(column))
+            whose = next(fact.bound.index(part) for part in walk_nodes(column) if part in fact.bound)
             known: dict[Symbolic, list[int]] = {}
             for row, instance in enumerate(instances):
                 value = instance.values[whose]
@@ -269,9 +268,3 @@ def quantify_over_self(expression: Expression, kind: str | None) -> Expression:
         return expression
     process = Local(FURTHER + 1, "p", ProcessType(kind))
     return Quantification(Quantifier.FORALL, process, everyone(process), substitute_self(expression, process))
-
-
-def _get_column_variable(column: Expression) -> Local:
-    local = column.process if isinstance(column, Read) else column
-    assert isinstance(local, Local)
-    return local

@@ -150,7 +150,13 @@ class SmallWorld:
             first = self.slots[f"sent/{event.message}"][0]
             enabled += [equal(term, other) for term, other in zip(unit.constants[2:], first, strict=False)]
         for kind, further in self.further.items():
-            enabled += [negation(further.has(term)) for term in unit.constants if term.sort == process_sort(kind)]
+            involved = [term for term in unit.constants if term.sort == process_sort(kind)]
+            enabled += [negation(further.has(term)) for term in involved]
+            if not self.setting.kinds[kind].ordered:  # By symmetry, the first processes take part.
+                everyone = self.setting.processes[kind]
+                enabled += [
+                    disjunction(equal(term, item) for item in everyone[: at + 1]) for at, term in enumerate(involved)
+                ]
         for sending in unit.sent:
             for receiver in self.setting.processes[self.setting.messages[sending.message].receiver]:
                 slots = self.slots[f"sent/{sending.message}"]

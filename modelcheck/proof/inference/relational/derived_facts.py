@@ -1,0 +1,107 @@
+"""Derive fact types from the handlers, so that clauses about them stay short.
+
+A message with flags often plays several roles, such as a pre-vote, a vote and a refusal. Each role becomes a fact type.
+A reply that omits a number of its request means little on its own, so it is also joined with that request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import product
+
+from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
+from oneleader.modelcheck.proof.inference.relational.fact import WIDE, Fact, Form, comparison_sort, list_fact_types
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Local, OnMessage, Protocol, Send
+from oneleader.spec.types import BoolType, EnumType, MapType, SetType
+
+REQUEST_PLACE_OFFSET = 10
+"""The offset that gives a request other variables than any fact that is not joined."""
+
+
+def list_all_fact_types(protocol: Protocol, place: int = 0) -> list[Fact]:
+    """Return the basic and the derived fact types. Each value of `place` gives separate variables."""
+    effects, facts = list_effects(protocol), list(list_fact_types(protocol, place))
+    requests = {fact.of: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
+    collected = list_collected_messages(protocol)
+    derived: list[Fact] = []
+    for fact in (item for item in facts if item.form is Form.MESSAGE):
+        tested = _list_tested_fields(protocol, fact, effects)
+        for send in effects:
+            if not isinstance(send.statement, Send | Broadcast) or send.statement.message != fact.of:
+                continue
+            for role in (role for fields in tested for role in _iter_roles(fact, send, fields)):
+                derived.append(role)
+                if fact.of in collected and send.trigger is not None:
+                    derived += _join_with_request(role, requests[send.trigger.message], send)
+    return list(dict.fromkeys((*facts, *derived)))
+
+
+def list_collected_messages(protocol: Protocol) -> list[str]:
+    """Return the messages whose senders some process collects, as a candidate collects votes."""
+    return list(
+        dict.fromkeys(
+            effect.trigger.message
+            for effect in list_effects(protocol)
+            if effect.trigger is not None and isinstance(effect.statement, Assign)
+            if isinstance(
+                protocol.kind(effect.handler.kind).variable(effect.statement.variable).type, SetType | MapType
+            )
+            if effect.trigger.sender in walk_nodes(effect.statement)
+        )
+    )
+
+
+def _list_arguments(fact: Fact, send: Effect) -> list[tuple[int, Expression]]:
+    """Return each argument of a send with the index of its column."""
+    assert isinstance(send.statement, Send | Broadcast)
+    fields = zip(fact.bound[2:], send.statement.arguments, strict=True)
+    return [(fact.columns.index(field), argument) for field, argument in fields if field in fact.columns]
+
+
+def _list_tested_fields(protocol: Protocol, fact: Fact, effects: list[Effect]) -> list[frozenset[Local]]:
+    """Return each set of a message's fields that its receiver tests before some effect, and the empty set."""
+    fields = {
+        parameter: field
+        for handler in protocol.handlers
+        if isinstance(handler.event, OnMessage) and handler.event.message == fact.of
+        for parameter, field in zip(handler.event.parameters, fact.bound[2:], strict=True)
+    }
+    tested = (
+        frozenset(fields[part] for part in walk_nodes(effect.tests) if isinstance(part, Local) and part in fields)
+        for effect in effects
+    )
+    return list(dict.fromkeys((frozenset(), *tested)))
+
+
+def _iter_roles(fact: Fact, send: Effect, fields: frozenset[Local]) -> Iterator[Fact]:
+    """Yield a fact type for each combination of values that a send can give the flags among `fields`."""
+    choices = []
+    for at, argument in _list_arguments(fact, send):
+        of = fact.columns[at].type
+        if isinstance(of, BoolType | EnumType) and fact.columns[at] in fields:
+            every = of.values if isinstance(of, EnumType) else (False, True)
+            values = [argument.value] if isinstance(argument, Constant) else every
+            choices.append([(at, Constant(value, of)) for value in values])
+    return (replace(fact, flags=flags) for flags in product(*choices))
+
+
+def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:
+    """Join a reply with the request that it answers, if it echoes some of the request's numbers and omits others."""
+    assert send.trigger is not None
+    fields: dict[Expression, Expression] = dict(zip(send.trigger.parameters, request.bound[2:], strict=True))
+    numbers = [column for column in request.columns if comparison_sort(column.type) == WIDE]
+    echoed = [
+        (at, request.columns.index(fields[argument]))
+        for at, argument in _list_arguments(reply, send)
+        if fields.get(argument) in numbers
+    ]
+    addressees = [at for at, argument in _list_arguments(reply, send) if argument == send.trigger.sender]
+    if isinstance(send.statement, Send) and send.statement.receiver == send.trigger.sender:
+        addressees.insert(0, 1)
+    if not addressees or not 0 < len(echoed) < len(numbers):
+        return []
+    ties = ((0, 1), (addressees[0], 0), *echoed)
+    others = [column for at, column in enumerate(request.columns) if all(at != tied for _, tied in ties)]
+    return [replace(reply, columns=(*reply.columns, *others), request=request, ties=ties)]

@@ -1,0 +1,168 @@
+"""Generate candidate lemmas about the quorum behind a leader, and about values that never change."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import product
+
+from oneleader.modelcheck.proof.inference.atom import (
+    conjoin_expressions,
+    equality,
+    get_process_kind,
+    substitute_part,
+    substitute_self,
+)
+from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
+from oneleader.modelcheck.proof.inference.relational.data_flow import (
+    find_free_locals,
+    iter_conjuncts,
+    list_effects,
+)
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.fact import (
+    WIDE,
+    Fact,
+    Form,
+    comparison_sort,
+    everyone,
+    has_value,
+    list_fact_types,
+)
+from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import (
+    Apply,
+    Assert,
+    Assign,
+    Broadcast,
+    Comprehension,
+    Connective,
+    Expression,
+    Local,
+    Logical,
+    Protocol,
+    Quantifier,
+    Read,
+    Send,
+)
+from oneleader.spec.types import BOOL
+
+VOTER_IDENTITY = -2700
+"""The identity of the variable that ranges over the members of a quorum."""
+
+
+@dataclass(frozen=True)
+class _Tally:
+    """The votes that stand behind each `subject` that satisfies the `premises`.
+
+    They are the facts of type `vote` that satisfy the `conditions`.
+    """
+
+    subject: Fact
+    premises: tuple[Expression, ...]
+    vote: Fact
+    conditions: tuple[Expression, ...]
+
+
+def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> Iterator[Lemma]:
+    """Yield lemmas stating that a quorum has sent the messages that a process has counted, and may have forgotten."""
+    yield from _iter_elected_by_lemmas(protocol)
+    counted = (item for item in inclusions if (item.subject.form, item.witness.form) == (Form.MEMBER, Form.MESSAGE))
+    for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
+        subject, vote = tally.subject, tally.vote
+        owner, voter = subject.bound[0], Local(VOTER_IDENTITY, "v", vote.bound[0].type)
+        has_voted = vote.quantified(
+            Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
+        )
+        memberships = [has_voted]
+        if voter.type == owner.type:
+            memberships.append(Logical(Connective.OR, equality(voter, owner), has_voted))
+        what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.of)
+        name, role = f"{what} has {vote.of} quorum", f"a quorum has sent the {vote.of} messages behind each such {what}"
+        for membership in memberships:
+            voters = Comprehension(voter, everyone(voter), membership, everyone(voter).type)
+            for is_quorum in _iter_quorum_tests(protocol, owner, voters):
+                yield Lemma(make_universal_implication([subject], list(tally.premises), is_quorum), name, role)
+
+
+def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
+    """Yield a tally for everything that can follow from a test of the set that `inclusion` is about."""
+    members, witness = inclusion.subject, inclusion.witness
+    consequences = [
+        effect.statement
+        for effect in list_effects(protocol)
+        if any(isinstance(part, Read) and part.variable == members.of for part in walk_nodes(effect.tests))
+    ]
+    sent = {item.message for item in consequences if isinstance(item, Send | Broadcast)}
+    assigned = {item.variable for item in consequences if isinstance(item, Assign)}
+    votes = [
+        fact for fact in list_all_fact_types(protocol, 1) if (fact.name, fact.flags) == (witness.name, witness.flags)
+    ]
+    for subject in list_all_fact_types(protocol):
+        owner = subject.bound[0]
+        if owner.type != members.bound[1].type or subject.request is not None:
+            continue
+        ties = {
+            own: equality(witness.columns[other], substitute_locals(members.columns[own], {members.bound[1]: owner}))
+            for own, other in inclusion.ties[1:]
+        }
+        if subject.form is Form.PROCESS:
+            for column in (item for item in subject.columns if isinstance(item, Read) and item.variable in assigned):
+                for value in list_mode_values(column):
+                    yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
+        elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.of in sent):
+            # The owner's variables may have changed since, so only its identity and the subject's numbers remain.
+            addressed = [ties[1]] if 1 in ties else []
+            for vote in votes:
+                same_numbers = [[equality(*pair)] for pair in product(_list_numbers(vote), _list_numbers(subject))]
+                yield from (_Tally(subject, (), vote, (*addressed, *same)) for same in same_numbers or [[]])
+
+
+def _list_numbers(fact: Fact) -> list[Expression]:
+    return [column for column in fact.columns if comparison_sort(column.type) == WIDE]
+
+
+def _iter_quorum_tests(protocol: Protocol, owner: Local, voters: Expression) -> Iterator[Expression]:
+    """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
+    for definition in protocol.definitions:
+        is_predicate = definition.body.type == BOOL and [item.type for item in definition.parameters] == [voters.type]
+        if is_predicate and definition.kind in (None, get_process_kind(owner)):
+            yield Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
+
+
+def _iter_elected_by_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield the `elected by` condition for past leaders, with the token that they led with."""
+    leader = protocol.leader
+    if leader is None or leader.elected_by is None:
+        return
+    (led,) = (fact for fact in list_fact_types(protocol) if fact.form is Form.LED)
+    voters = substitute_self(substitute_part(leader.elected_by, leader.token, led.bound[1]), led.bound[0])
+    for is_quorum in _iter_quorum_tests(protocol, led.bound[0], voters):
+        role = "a quorum records the election of every past leader"
+        yield Lemma(make_universal_implication([led], [], is_quorum), "election is recorded", role, is_deep=True)
+
+
+def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield lemmas stating that messages satisfy their receivers' assertions, and that founders agree."""
+    facts, others = list_fact_types(protocol), list_fact_types(protocol, 1)
+    effects = list_effects(protocol)
+    for effect in effects:
+        if isinstance(effect.statement, Assert) and effect.trigger is not None:
+            trigger = effect.trigger
+            fact = next(item for item in facts if item.form is Form.MESSAGE and item.of == trigger.message)
+            fields: dict[Local, Expression] = dict(
+                zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
+            )
+            for asserted in iter_conjuncts(effect.statement.condition):
+                if find_free_locals(asserted) <= fields.keys():
+                    condition = substitute_self(substitute_locals(asserted, fields), fact.bound[1])
+                    role = f"every {fact.of} satisfies its receiver's assertion"
+                    yield Lemma(fact.quantified(Quantifier.FORALL, condition), f"{fact.of} is valid", role)
+    for fact, other in zip(facts, others, strict=True):
+        for variable in protocol.kind(fact.of).variables if fact.form is Form.PROCESS else ():
+            if variable.founders:
+                same = equality(*(Read(item.bound[0], variable.name, variable.type) for item in (fact, other)))
+                role = f"all processes have the same {variable.name}"
+                yield Lemma(make_universal_implication([fact, other], [], same), f"same {variable.name}", role)

@@ -1,0 +1,185 @@
+"""Find inclusion dependencies: lemmas stating that every fact of one type is justified by a fact of another.
+
+An example is that each member of a candidate's `votes` has sent it a vote for its current term. The handlers determine
+which types are worth relating. The sampled states determine which columns are equal and which premises are needed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import combinations
+
+import numpy as np
+
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
+from oneleader.modelcheck.proof.inference.printing.clause_order import negate_condition
+from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.fact import (
+    NONE,
+    Fact,
+    Form,
+    Table,
+    Tables,
+    comparison_sort,
+    encode_table_value,
+    has_value,
+    hash_rows,
+)
+from oneleader.modelcheck.proof.inference.relational.frames import Truths
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Protocol, Quantifier, Read, Send
+from oneleader.spec.types import BoolType, EnumType, OptionType, ProcessType, is_number
+
+Ties = tuple[tuple[int, int], ...]
+"""Pairs of a subject's column and a witness's column, by index, that are equal."""
+MAX_MODE_PREMISES = 2
+"""The maximum number of premises about a process's flags and roles."""
+
+
+@dataclass(frozen=True)
+class Inclusion:
+    """The statement that each `subject` that satisfies the `premises` has a `witness` with equal columns."""
+
+    subject: Fact
+    premises: tuple[Expression, ...]
+    witness: Fact
+    ties: Ties
+
+    @cached_property
+    def lemma(self) -> Lemma:
+        same = [equality(self.witness.columns[other], self.subject.columns[own]) for own, other in self.ties]
+        exists = self.witness.quantified(Quantifier.EXISTS, conjoin_expressions(same))
+        column = self.subject.columns[self.ties[0][0]]
+        subject = column.variable if isinstance(column, Read) else self.subject.of
+        if self.witness.form is Form.LED:
+            name, role = f"{subject} from leader", f"{subject} comes from a past or present leader"
+        else:
+            name, role = f"{subject} from {self.witness.of}", f"{subject} is justified by a {self.witness.of} message"
+        return Lemma(make_universal_implication([self.subject], list(self.premises), exists), name, role)
+
+
+def find_inclusions(protocol: Protocol, tables: Tables) -> Iterator[Inclusion]:
+    """Yield the inclusion dependencies that hold in `tables` and that some handler could establish."""
+    effects = list_effects(protocol)
+    for subject in list_all_fact_types(protocol):
+        for witness in list_all_fact_types(protocol, 1):
+            if witness.request is not None or subject.request is not None:
+                continue
+            causes = [effect for effect in effects if _may_establish(effect, subject, witness)]
+            if causes:
+                yield from _InclusionSearch(subject, witness, causes, tables).iter_inclusions()
+
+
+def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
+    """Return whether a statement creates a subject, at a time when the witness is known to exist."""
+    statement, trigger = effect.statement, effect.trigger
+    if witness.form is not Form.LED and (
+        witness.form is not Form.MESSAGE or trigger is None or trigger.message != witness.of
+    ):
+        return False
+    if isinstance(statement, Send | Broadcast):
+        return subject.form is Form.MESSAGE and subject.of == statement.message
+    if not isinstance(statement, Assign) or trigger is None:
+        return False
+    if subject.form is Form.MEMBER:
+        return subject.of == statement.variable and trigger.sender in walk_nodes(statement.value)
+    is_stored = statement.value in (trigger.sender, *trigger.parameters) and _is_process(statement.value)
+    return subject.form is Form.PROCESS and subject.of == effect.handler.kind and is_stored
+
+
+def _is_process(column: Expression) -> bool:
+    return isinstance(column.type.of if isinstance(column.type, OptionType) else column.type, ProcessType)
+
+
+class _InclusionSearch:
+    """The search for dependencies between two fact types."""
+
+    def __init__(self, subject: Fact, witness: Fact, causes: Sequence[Effect], tables: Tables) -> None:
+        self.subject, self.witness, self.causes = subject, witness, causes
+        self.rows, self.witness_rows = subject.select_rows(tables), witness.select_rows(tables)
+
+    def iter_inclusions(self) -> Iterator[Inclusion]:
+        for first in self._list_first_columns():
+            if comparison_sort(self.subject.columns[first].type) == comparison_sort(self.witness.columns[0].type):
+                results = list(self._extend(((first, 0),), 1, self._list_premises(first)))
+                yield from (item for item in results if not any(self._replaces(other, item) for other in results))
+
+    def _list_first_columns(self) -> list[int]:
+        """Return the subject's columns that may name the process behind the witness."""
+        if self.subject.form is Form.MESSAGE:  # The receiver of a reply, or a field that names it.
+            return [0] if self.witness.form is Form.LED else list(range(1, len(self.subject.columns)))
+        if self.subject.form is Form.MEMBER:
+            return [0]
+        assigned = {effect.statement.variable for effect in self.causes if isinstance(effect.statement, Assign)}
+        return [
+            at for at, item in enumerate(self.subject.columns) if isinstance(item, Read) and item.variable in assigned
+        ]
+
+    def _list_premises(self, first: int) -> list[tuple[tuple[Expression, ...], Truths]]:
+        """Return the candidate premises, weakest first, each with the rows that satisfy it."""
+        columns, rows = self.subject.columns, self.rows[:, 1:]
+        required: tuple[Expression, ...] = ()
+        if isinstance(columns[first].type, OptionType):
+            required = (negate_condition(equality(columns[first], Constant(None, columns[first].type))),)
+        bases = [(required, rows[:, first] != NONE)]
+        owner = 1 if self.subject.form is Form.MEMBER else 0
+        if owner != first and comparison_sort(columns[owner].type) == comparison_sort(columns[first].type):
+            differs = negate_condition(equality(columns[first], columns[owner]))
+            bases.append(((*required, differs), bases[0][1] & (rows[:, first] != rows[:, owner])))
+        modes = list(self._iter_modes(rows))
+        return [
+            ((*(mode for mode, _ in chosen), *base), np.logical_and.reduce([satisfied, *(held for _, held in chosen)]))
+            for count in range(MAX_MODE_PREMISES + 1)
+            for chosen in combinations(modes, count)
+            for base, satisfied in bases
+        ]
+
+    def _iter_modes(self, rows: Table) -> Iterator[tuple[Expression, Truths]]:
+        """Yield conditions on the flags and roles that the handlers test before they create the subject."""
+        tests = walk_nodes(tuple(effect.tests for effect in self.causes))
+        tested = {part.variable for part in tests if isinstance(part, Read)}
+        for at, column in enumerate(self.subject.columns):
+            if isinstance(column, Read) and column.variable in tested:
+                for constant in list_mode_values(column):
+                    yield has_value(column, constant), rows[:, at] == encode_table_value(constant.value, column.type)
+
+    def _extend(
+        self, ties: Ties, start: int, premises: list[tuple[tuple[Expression, ...], Truths]]
+    ) -> Iterator[Inclusion]:
+        """Yield the dependencies with `ties`, and those that also tie the witness's columns from index `start` on."""
+        own, other = ([0, *(1 + tie[side] for tie in ties)] for side in (0, 1))
+        is_missing = ~np.isin(hash_rows(self.rows[:, own]), hash_rows(self.witness_rows[:, other]))
+        valid = [(premise, rows) for premise, rows in premises if rows.any() and not (rows & is_missing).any()]
+        for at, (premise, rows) in enumerate(valid):
+            if not any(not (rows & ~weaker).any() for _, weaker in valid[:at]):
+                yield Inclusion(self.subject, premise, self.witness, ties)
+        for at in range(start, len(self.witness.columns)) if valid else ():
+            target = self.witness.columns[at]
+            for source, column in enumerate(self.subject.columns):
+                is_unused = all(source != tied for tied, _ in ties)
+                is_comparable = comparison_sort(column.type) == comparison_sort(target.type)
+                if is_unused and is_comparable and (_is_process(column) or is_number(column.type)):
+                    yield from self._extend((*ties, (source, at)), at + 1, valid)
+
+    def _replaces(self, stronger: Inclusion, weaker: Inclusion) -> bool:
+        """Return whether one dependency makes another not worth trying.
+
+        An equality of two numbers may hold in the samples by chance, so a dependency with a single number is retained.
+        """
+        extra = set(stronger.ties) - set(weaker.ties)
+        if not extra or not set(weaker.ties) < set(stronger.ties):
+            return False
+        numbers = [tie for tie in weaker.ties if is_number(self.witness.columns[tie[1]].type)]
+        adds_processes = all(_is_process(self.witness.columns[other]) for _, other in extra)
+        return set(stronger.premises) <= set(weaker.premises) and (adds_processes or not numbers)
+
+
+def list_mode_values(column: Expression) -> list[Constant]:
+    """Return the values of a flag or an enumeration. The result is empty for any other type."""
+    if isinstance(column.type, BoolType):
+        return [Constant(value, column.type) for value in (True, False)]
+    return [Constant(value, column.type) for value in column.type.values] if isinstance(column.type, EnumType) else []

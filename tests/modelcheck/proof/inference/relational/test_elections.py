@@ -1,0 +1,126 @@
+"""The relational search derives its vocabulary from an election's handlers, and proves elections without hints."""
+
+from functools import cache
+
+import pytest
+
+from oneleader.modelcheck.proof.inference.atom import make_sample
+from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collected_messages
+from oneleader.modelcheck.proof.inference.relational.fact import build_tables
+from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
+from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
+from oneleader.modelcheck.proof.inference.relational.search import infer_relational_invariant
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec.protocol import Constant, Quantifier
+from oneleader.spec.show import show
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+from oneleader.spec.types import BOOL
+from tests.paths import ROOT
+
+PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
+
+
+@cache
+def load_election(name, *replacements):
+    text = (ROOT / f"bench/elections/{name}.elect").read_text(encoding="utf-8")
+    for old, new in replacements:
+        assert old in text
+        text = text.replace(old, new)
+    return check(Source(name, text))[0]
+
+
+@cache
+def sample_election(name):
+    # With three processes, the first vote completes a quorum, so no state has a partial count.
+    model = make_untimed_setting(load_election(name), 4).model
+    return [make_sample(model, state) for state in sample_long_walks(model, 800)]
+
+
+def test_collected_messages_are_those_whose_senders_join_a_set():
+    assert list_collected_messages(load_election("kraft")) == ["vote_response"]
+    assert list_collected_messages(load_election("request_id")) == ["vote", "heartbeat_ack"]
+
+
+def test_state_conditions_include_the_specs_own_tests_of_sets():
+    conditions = {show(item) for item in list_state_conditions(load_election("ceph"), "mon")}
+    assert conditions == {"quorum(acked_me)", "acked_me == mon", "self in acked_me", "armed(expire)"}
+
+
+def test_each_sent_combination_of_flags_is_a_fact_type():
+    facts = [fact for fact in list_all_fact_types(load_election("kraft")) if fact.of == "vote_request"]
+    assert [[constant.value for _, constant in fact.flags] for fact in facts] == [[], [True], [False]]
+
+
+def test_flag_that_no_receiver_tests_is_ignored():
+    protocol = load_election("etcd_raft", (" and (transfer or lead == none)", ""))
+    assert [fact.flags for fact in list_all_fact_types(protocol) if fact.of == "vote_req"] == [()]
+
+
+@pytest.mark.parametrize(("name", "joined"), [("request_id", [("vote", "request_vote")]), ("kraft", [])])
+def test_only_a_reply_that_omits_a_number_is_joined_with_its_request(name, joined):
+    facts = list_all_fact_types(load_election(name))
+    assert [(fact.of, fact.request.of) for fact in facts if fact.request is not None] == joined
+
+
+@pytest.mark.parametrize("name", ["kraft", "request_id"])
+def test_derived_tables_agree_with_the_reference_semantics(name):
+    protocol, samples = load_election(name), sample_election(name)
+    tables = build_tables(protocol, samples)
+    for fact in list_all_fact_types(protocol):
+        exists = fact.quantified(Quantifier.EXISTS, Constant(True, BOOL))
+        expected = {at for at, sample in enumerate(samples) if evaluate(exists, sample.scope)}
+        assert set(fact.select_rows(tables)[:, 0].tolist()) == expected
+
+
+def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
+    protocol, samples = load_election("kraft"), sample_election("kraft")
+    inclusions = list(find_inclusions(protocol, build_tables(protocol, samples)))
+    assert all(evaluate(item.lemma.expression, sample.scope) for item in inclusions for sample in samples[::10])
+    counted = [item for item in inclusions if item.subject.of == "granted" and item.witness.flags]
+    by_flags = {tuple(constant.value for _, constant in item.witness.flags): item for item in counted}
+    assert "q.state == candidate" in map(show, by_flags[False, True].premises)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["ceph", "kraft", "zen2", pytest.param("request_id", marks=pytest.mark.exhaustive)])
+def test_ported_election_is_proved_for_any_size(name):
+    assert prove(load_election(name), PATIENT, lambda _: None).proved
+
+
+@pytest.mark.slow
+def test_election_with_learners_is_proved_for_a_fixed_size():
+    proof = prove(load_election("learners"), PATIENT, lambda _: None)
+    assert [(size.size, size.proved, bool(size.refused)) for size in proof.sizes] == [
+        (3, True, False),
+        (None, False, True),
+    ]
+
+
+@pytest.mark.slow
+def test_election_with_a_pair_token_is_proved():
+    protocol = load_election("zen2", ("process node:", "process node ordered:"), ("token term", "token (term, self)"))
+    proof = prove(protocol, PATIENT, lambda _: None)
+    assert proof.proved
+    assert "tokens_only_rise" in proof.clauses
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize(
+    ("name", "right", "wrong"),
+    [
+        ("ceph", "acked in {none, other}", "acked == none or acked >= other"),
+        ("kraft", "ok and not pre and state == candidate", "ok and state == candidate"),
+        ("request_id", "durable request_id", "request_id"),
+        ("zen2", "t > term", "t >= term"),
+    ],
+)
+def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
+    protocol = load_election(name, (right, wrong))
+    settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
+    assert infer_relational_invariant(settings, frozenset(), lambda _: None, NO_DEADLINE) is None
