@@ -108,6 +108,7 @@ def _check_token(tree: syntax.Expression, place: Context, names: Names) -> Expre
             "E0304", f"the token has type {pair_type}", span, "expected `nat`, or a `nat` and a process", help
         )
     expect_order(process.type, span, "fencing tokens must be comparable", names)
+    names.pair_token_process = process.type
     return encode_pair(number, process, span, names)
 
 

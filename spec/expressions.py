@@ -15,10 +15,10 @@ from oneleader.spec import syntax, type_advice
 from oneleader.spec.compound import CompoundType, Shape
 from oneleader.spec.declarations import bind_all
 from oneleader.spec.definitions import apply_definition
-from oneleader.spec.flatten import extract_parts, flatten_expression
+from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, split_pair
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import bind_unwrapped_options, find_narrowed_options, to_singleton_set, unwrap_option
-from oneleader.spec.order import compare_processes, process_in
+from oneleader.spec.order import compare_processes, encode_pair, process_in
 from oneleader.spec.protocol import (
     Arithmetic,
     Compare,
@@ -100,10 +100,29 @@ def check_expression(tree: syntax.Expression, place: Context, names: Names, expe
         AlreadyReportedError: The expression is invalid.
     """
     held_count = len(names.held)
-    expression = _check_expression(flatten_expression(tree, place, names), place, names, expected)
+    expression = _compare_token_with_pair(tree, place, names) or _check_expression(
+        flatten_expression(tree, place, names), place, names, expected
+    )
     return (
         bind_unwrapped_options(expression, held_count, names) if isinstance(expression.type, BoolType) else expression
     )
+
+
+def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Names) -> Expression | None:
+    """Check a comparison such as `t <= (n.term, n)`, where `t` is a past pair token. Return None for any other tree."""
+    if names.pair_token_process is None or not isinstance(tree, syntax.Binary) or tree.operator not in COMPARED:
+        return None
+    for name, other in ((tree.left, tree.right), (tree.right, tree.left)):
+        token = place.locals.get(name.word.text) if isinstance(name, syntax.NameOf) else None
+        if token in names.past_tokens and (pair := split_pair(other, place, names)) is not None:
+            number, process = (check_expression(part, place, names) for part in pair)
+            if number.type != NAT or process.type != names.pair_token_process:
+                actual, wanted = f"`({number.type}, {process.type})`", f"`(nat, {names.pair_token_process})`"
+                raise names.report("E0304", f"unexpected type {actual}", other.span, f"expected {wanted}")
+            sides = token, encode_pair(number, process, other.span, names)
+            left, right = sides if name is tree.left else sides[::-1]
+            return Compare(Comparison(tree.operator), left, right, tree.span)
+    return None
 
 
 def _check_expression(tree: syntax.Expression, place: Context, names: Names, expected: Type | None) -> Expression:
@@ -549,6 +568,7 @@ def _check_leader_quantifier(tree: syntax.LeadersOver, place: Context, names: Na
     process = bind(tree.process, ProcessType(names.leading), place, names)
     inner = place.with_local(process)
     token = bind(tree.token, NAT, inner, names)
+    names.past_tokens.add(token)
     body = check_condition(tree.body, inner.with_local(token), names)
     return LeaderQuantification(Quantifier(tree.quantifier), process, token, body, tree.span)
 

@@ -87,6 +87,10 @@ class Names:
     """Names whose declaration is invalid. Their uses are not reported as further errors."""
     leading: str | None = None
     """The process type of the `leader` clause."""
+    pair_token_process: Type | None = None
+    """The type of the second part of the fencing token, if the token is a pair."""
+    past_tokens: set[Local] = field(default_factory=set)
+    """The locals that `led with` binds to fencing tokens."""
     held: list[tuple[Local, Expression]] = field(default_factory=list)
     """Locals that stand for narrowed options and that the enclosing condition has yet to bind. See `narrowing.py`."""
     points: list[CoveragePoint] = field(default_factory=list)
