@@ -183,7 +183,7 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
 
 def _suggest_clauses(lacking: InvariantGap) -> Iterator[str]:
     if lacking.wanted:
-        yield "\nEach of these clauses excludes that state and held in every sampled state, but is not inductive yet:\n"
+        yield "\nEach of these clauses excludes that state and holds in the spec's first check, but is not inductive:\n"
         for clause, step in lacking.wanted:
             yield f"{clause.text}    # not preserved by: {step}\n" if step else clause.text
 

@@ -29,6 +29,8 @@ PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
 UNSUPPORTED_SECONDS = 10.0
 """The time spent looking for a counterexample when the only obstacle is a size that the encoding does not support."""
+CTI_SIZE = 3
+"""The size at which to look for a counterexample to induction if no fixed size was requested."""
 BMC_DEPTH = 8
 BMC_SECONDS = 20.0
 """The limits of the bounded model checking that runs if the spec's checks find no violation."""
@@ -190,10 +192,12 @@ def _find_cti_in_part(proof: Proof) -> ProofFailure | None:
     from oneleader.modelcheck.proof.bmc.counterexample import DecodeError, find_induction_counterexample
 
     for size in proof.sizes:
-        failed = {answer.file.name for answer in size.answers if answer.answer == "sat"}
-        if size.size is None or not failed:
+        # For any number of processes, a false obligation usually times out. A small instance of it can be drawn.
+        is_drawn_smaller = size.size is None and len(proof.sizes) == 1
+        failed = {item.file.name for item in size.answers if item.answer == "sat" or (is_drawn_smaller and item.open)}
+        if (size.size is None and not is_drawn_smaller) or not failed:
             continue
-        setting = proof.setting(size.size)
+        setting = proof.setting(size.size or CTI_SIZE)
         invariant = build_invariant(setting, proof.clauses)
         properties = tuple(c for c in list_state_goals(setting) if c.name != MINORITY_CANNOT_ELECT)
         for obligation in build_obligations(setting, invariant):

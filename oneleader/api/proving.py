@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
+from oneleader.modelcheck.proof.suggestions import check_suggestions
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
@@ -143,7 +144,7 @@ def prove(
     Args:
         protocol: The spec, from `load` or `parse`.
         sizes: The cluster sizes to prove: numbers from 1 to 15, and `"any"` for every size.
-        clauses: The path of a file with `invariant` declarations to add to the spec.
+        clauses: The path of a file with `invariant` and `define` declarations to add to the spec.
         search: Whether to search for an invariant. If false, the spec's own clauses must be inductive.
         use_stored: Whether to try the invariants of the previous proof and of the built-in specs before the search.
         network: A network to assume instead of the spec's, such as `"loss, reordering"`.
@@ -250,6 +251,7 @@ def _prove_or_refute(
         return proof, found_with_more_nodes[0]
     wrong = counterexamples.explain_failed_proof(proof, wanted, progress)
     is_final = proof.was_out_of_time or (wrong is not None and wrong.is_real)
+    proof = check_suggestions(proof, 0.0 if is_final else counterexamples.PREFLIGHT_CHECK_SECONDS, progress)
     return proof if is_final else add_recovery(proof, wanted, progress), wrong
 
 
@@ -265,7 +267,9 @@ def _add_clauses(protocol: Protocol, file: Path) -> Protocol:
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
     if any(True for _ in verify_only_invariants_added(protocol.source.text, extended)):
-        raise InputError(f"{file} may contain only `invariant` declarations", "clauses")
+        raise InputError(
+            f"{file} may contain only `invariant` and `define` declarations, and must not define `quorum`", "clauses"
+        )
     return extended
 
 

@@ -163,14 +163,14 @@ def test_prove_uses_clauses_from_file(tmp_path: Path) -> None:
     assert checked.returncode == 0, checked.stdout
 
 
-@pytest.mark.slow_except("safety nothing: true-may contain only `invariant` declarations")
+@pytest.mark.slow_except("safety nothing: true-may contain only `invariant` and `define` declarations")
 @pytest.mark.parametrize(
     ("clauses", "said"),
     [
         ("invariant nobody_leads: forall n in proposer: not n.is_leader", "`nobody_leads` in"),
         ("\ninvariant nobody_leads: forall n in proposer: n.leads", "my.invariant:2:"),
         ("network: reliable", "invariant"),
-        ("safety nothing: true", "may contain only `invariant` declarations"),
+        ("safety nothing: true", "may contain only `invariant` and `define` declarations"),
     ],
 )
 def test_prove_rejects_invalid_clauses_file(clauses: str, said: str, tmp_path: Path) -> None:

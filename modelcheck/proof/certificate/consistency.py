@@ -190,7 +190,7 @@ def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:
 
 
 def verify_only_invariants_added(original: str, whole: Protocol) -> Iterator[str]:
-    """Check that the proof's spec is the original followed by nothing but invariants."""
+    """Check that the proof's spec is the original followed by nothing but invariants and their definitions."""
     text = whole.source.text
     if text == original:
         return
@@ -199,11 +199,13 @@ def verify_only_invariants_added(original: str, whole: Protocol) -> Iterator[str
     if prefix is None:
         yield "proof.elect does not begin with the text of spec.elect"
         return
-    # The added text must start an invariant in the first column, so that it cannot extend the last declaration.
+    # The added text must start a declaration in the first column, so that it cannot extend the last declaration.
     first = next((line for line in text[len(prefix) :].split("\n") if line.strip() and not line.startswith("#")), "")
     lines = prefix.count("\n")
     added = [item for item in whole.properties if item.span.line > lines]
-    if not first.startswith("invariant ") or any(item.kind is not PropertyKind.INVARIANT for item in added):
+    if not first.startswith(("invariant ", "define ")) or any(
+        item.kind is not PropertyKind.INVARIANT for item in added
+    ):
         yield "proof.elect adds more than invariants to spec.elect"
         return
     before = check(Source("spec.elect", original))[0]

@@ -1,0 +1,72 @@
+"""Users can write definitions and pair tokens in their clauses, and are only offered clauses that hold."""
+
+from dataclasses import replace
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
+from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.proof.result import InvariantGap
+from oneleader.modelcheck.proof.suggestions import check_suggestions
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.show import show
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+
+SPEC = """protocol ballots
+process node ordered:
+    durable round: nat = 0
+    leads: bool = false
+action stand:
+    round := round + 1
+    leads := true
+leader if leads with token (round, self)
+check small: 2 nodes, round <= 3
+"""
+ENCODED = "n.round * size(node) + size({some_node in node if some_node < n})"
+
+
+def parse_clause(body, spec=SPEC):
+    return check(Source("spec", f"{spec}invariant clause: {body}\n"))[0].properties[-1].expression
+
+
+@pytest.mark.parametrize(("written", "meant"), [("t <= (n.round, n)", "t <= {}"), ("(n.round, n) > t", "{} > t")])
+def test_past_token_is_compared_with_an_encoded_pair(written, meant):
+    assert show(parse_clause(f"forall n led with t: {written}")) == f"forall n led with t: {meant.format(ENCODED)}"
+
+
+@pytest.mark.parametrize(
+    ("body", "token"),
+    [
+        ("forall n led with t: t <= (n, n.round)", "(round, self)"),
+        ("forall n in node: n.round <= (n.round, n)", "(round, self)"),
+        ("forall n led with t: t <= (n.round, n)", "round"),
+    ],
+    ids=["wrong parts", "not a token", "the token is a number"],
+)
+def test_other_comparisons_of_a_number_with_a_pair_are_rejected(body, token):
+    with pytest.raises(SpecError):
+        parse_clause(body, SPEC.replace("(round, self)", token))
+
+
+def test_clauses_file_may_start_with_a_definition(tmp_path):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("define own(): (round, self)\ninvariant bounded: forall n led with t: t <= n.own()\n")
+    assert api.prove(api.parse(SPEC), sizes=["any"], clauses=clauses, search=False).answer == "proved"
+
+
+def test_clauses_file_cannot_redefine_the_quorum(tmp_path):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("define quorum(s: set of node): true\ninvariant any_set: quorum({})\n")
+    with pytest.raises(api.InputError):
+        api.prove(api.parse(SPEC), clauses=clauses)
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(600.0, ["true_clause"]), (0.0, [])])
+def test_only_model_checked_clauses_are_suggested(seconds, expected):
+    bodies = {"false_clause": "forall n in node: n.round < 3", "true_clause": "forall n led with t: n.round > 0"}
+    wanted = tuple((ClauseDeclaration(name, "", parse_clause(body)), "a step") for name, body in bodies.items())
+    proof = make_unattempted_proof(check(Source("spec", SPEC))[0], ProofOptions((3,)))
+    checked = check_suggestions(replace(proof, lacking=InvariantGap("goal", "a step", wanted)), seconds, lambda _: None)
+    assert [clause.name for clause, _ in checked.lacking.wanted] == expected
