@@ -9,7 +9,7 @@ from typing import Any
 
 from oneleader.locks.claim_client import ClaimLostError, ClaimRequest
 from oneleader.locks.claims import JobClaims
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Row, Session
+from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Row, Session, make_create_statement
 from oneleader.runtime.coordination.records import Snapshot
 
 # isort: split
@@ -18,7 +18,7 @@ from psycopg.rows import tuple_row
 
 MAX_TIMEOUT_MILLISECONDS = 2**31 - 1
 
-CREATE_TABLE = "CREATE TABLE IF NOT EXISTS oneleader_jobs (name text PRIMARY KEY, claims text NOT NULL)"
+CREATE_TABLE = make_create_statement("oneleader_jobs", "name text PRIMARY KEY, claims text NOT NULL")
 READ = "SELECT (SELECT claims FROM oneleader_jobs WHERE name = %(name)s), extract(epoch FROM now())::float8"
 INSERT = f"""
 INSERT INTO oneleader_jobs (name, claims) VALUES (%(name)s, %(new)s) ON CONFLICT DO NOTHING

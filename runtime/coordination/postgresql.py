@@ -21,7 +21,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 
 from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Row, Session
+from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Row, Session, make_create_statement
 from oneleader.runtime.coordination.service import Grant, UnavailableError
 
 POLL_INTERVAL_SECONDS = 0.25
@@ -29,10 +29,9 @@ POLL_INTERVAL_SECONDS = 0.25
 FREE_LOCK_POLL_SECONDS = 1.0
 """Seconds until a waiter that does receive them reads a free lock again, to learn when the next lease expires."""
 
-CREATE_TABLE = """
-CREATE TABLE IF NOT EXISTS oneleader_locks (
-    name text PRIMARY KEY, holder text, token bigint NOT NULL, expires_at timestamptz NOT NULL
-)"""
+CREATE_TABLE = make_create_statement(
+    "oneleader_locks", "name text PRIMARY KEY, holder text, token bigint NOT NULL, expires_at timestamptz NOT NULL"
+)
 # The NOT EXISTS clause only spares a refused request the row lock and the transaction ID.
 ACQUIRE = f"""
 INSERT INTO oneleader_locks AS held (name, holder, token, expires_at)

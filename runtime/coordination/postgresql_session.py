@@ -27,6 +27,25 @@ COMMIT_DURABLY = "set_config('synchronous_commit', replace(current_setting('sync
 Row = tuple[Any, ...]
 
 
+def make_create_statement(table: str, columns: str) -> str:
+    """Return a statement that creates a table, unless another schema has it and the URL names no `search_path`.
+
+    By default, each role prefers a schema of its own name. Two roles would then each hold the lock in their own table.
+    """
+    return f"""
+DO $$ BEGIN
+    PERFORM pg_advisory_xact_lock(hashtext('{table}'));
+    IF EXISTS (
+        SELECT FROM pg_tables WHERE tablename = '{table}' AND schemaname <> ALL (current_schemas(false))
+    ) AND (SELECT source FROM pg_settings WHERE name = 'search_path') <> 'client' THEN
+        RAISE 'the table {table} exists in a schema outside this role''s search_path; add that schema to it';
+    END IF;
+    IF NOT EXISTS (SELECT FROM pg_tables WHERE tablename = '{table}' AND schemaname = ANY (current_schemas(false))) THEN
+        CREATE TABLE {table} ({columns});
+    END IF;
+END $$"""
+
+
 def validate_conninfo(url: str) -> str:
     """Return `url`, or raise `CoordinationUrlError` if libpq rejects it."""
     try:

@@ -7,11 +7,12 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from psycopg.conninfo import conninfo_to_dict
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from oneleader.runtime.coordination.addresses import ClientSettings, CoordinationUrlError, service_at
 from oneleader.runtime.coordination.postgresql import CREATE_TABLE, PostgresLock
 from oneleader.runtime.coordination.postgresql_session import Session
+from oneleader.runtime.coordination.service import UnavailableError
 from oneleader.runtime.coordination.urls import parse_lock_url, redact
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.worlds import closing, granted
@@ -64,10 +65,30 @@ def test_tls_files_turn_on_verification() -> None:
     assert conninfo_to_dict(url) == {"host": "db", "sslmode": "verify-full", "sslrootcert": "/ca.pem"}
 
 
+async def test_role_with_its_own_schema_does_not_get_a_second_lock_table(postgresql_server: PostgresServer) -> None:
+    with psycopg.connect(postgresql_server.url, autocommit=True) as connection:
+        connection.execute("CREATE DATABASE two_roles")
+        connection.execute("CREATE ROLE web LOGIN; CREATE ROLE worker LOGIN")
+    with psycopg.connect(postgresql_server.url, dbname="two_roles") as connection:
+        connection.execute("CREATE SCHEMA AUTHORIZATION web; CREATE SCHEMA AUTHORIZATION worker")
+    web, worker = (
+        PostgresLock(make_conninfo(postgresql_server.url, dbname="two_roles", user=role), "a")
+        for role in ("web", "worker")
+    )
+    separate = PostgresLock(
+        make_conninfo(postgresql_server.url, dbname="two_roles", user="worker", options="-csearch_path=worker"), "a"
+    )
+    async with closing(web, worker, separate):
+        assert await web.acquire(60) is not None
+        with pytest.raises(UnavailableError, match="search_path"):
+            await worker.acquire(60)
+        assert await separate.acquire(60) is not None
+
+
 async def test_concurrent_clients_create_the_table(postgresql_server: PostgresServer) -> None:
-    with psycopg.connect(postgresql_server.url) as connection:
-        connection.execute("CREATE SCHEMA fresh")
-    clients = [PostgresLock(f"{postgresql_server.url}?options=-csearch_path%3Dfresh", "a") for _ in range(6)]
+    with psycopg.connect(postgresql_server.url, autocommit=True) as connection:
+        connection.execute("CREATE DATABASE fresh")
+    clients = [PostgresLock(make_conninfo(postgresql_server.url, dbname="fresh"), "a") for _ in range(6)]
     async with closing(*clients):
         grants = await asyncio.gather(*(client.acquire(60) for client in clients))
     assert [grant.token for grant in grants if grant is not None] == [1]
