@@ -60,6 +60,7 @@ RUNS = {
         has_goals=True,
     ),
     "further": TinyRun(f"{TINY_SPEC} --seconds 1", saves=False),
+    "generality": TinyRun("38", expected_output="zen2"),
     "growth": TinyRun(
         "--out {directory}", {"NODES": (2,), "TERMS": (1,), "TERMS_FOR_FAULTS": 1, "FAULTS": ("restart",)}, saves=False
     ),
