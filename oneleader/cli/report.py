@@ -13,6 +13,7 @@ from typing import TypeVar
 from click.exceptions import Exit
 
 from oneleader import __version__
+from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, write_bytes
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
@@ -82,6 +83,7 @@ def build_report(
     jobs: int | None,
     notify: Callable[[str], None],
     build: Callable[[ReportInputs, frozenset[str], Mapping[str, str], str], AnyReport],
+    generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
 ) -> tuple[AnyReport, bytes, tuple[StepDuration, ...]]:
     """Return a report in the format that `build` writes, its certificate if any, and its timings. Exit on failure."""
     threads = (os.cpu_count() or 1) if jobs is None else jobs
@@ -92,7 +94,7 @@ def build_report(
     with exit_on_error():
         try:
             notify("validating the generated code")
-            emitted = try_generate_node(protocol)
+            emitted = generate(protocol)
             impossible = find_unavailable_sections(protocol, emitted)
             parts = wanted - set(impossible)
 

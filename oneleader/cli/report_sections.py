@@ -9,6 +9,7 @@ from oneleader.api.errors import CodeValidationError
 from oneleader.api.generating import GeneratedPackage, generate_and_validate
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
+from oneleader.codegen.python.module import find_given_constant
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
@@ -35,11 +36,20 @@ def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
         return str(problem)
 
 
+def try_generate_node_for_format_1(protocol: Protocol) -> GeneratedPackage | str:
+    """Do the same as `try_generate_node`, but only for specs that the release with report format 1 could generate."""
+    if find_given_constant(protocol) is not None:
+        return "code generation did not support `given` constants"
+    return try_generate_node(protocol)
+
+
 def find_unavailable_sections(protocol: Protocol, emitted: GeneratedPackage | str) -> dict[str, str]:
     """Return the parts of a report that this spec cannot have, each with the reason."""
     reasons = {}
     if isinstance(emitted, str):
         reasons = dict.fromkeys((NODE, SIMULATION, COMPARISON), emitted)
+    elif find_given_constant(protocol) is not None:
+        reasons[SIMULATION] = "this spec has `given` constants, which `simulate` does not support"
     if objection := find_objection(protocol):
         reasons[COMPARISON] = f"this spec {objection}"
     return reasons

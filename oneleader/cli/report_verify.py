@@ -14,6 +14,7 @@ from oneleader.cli.console import exit_on_error, fail, handle_output_errors, rea
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.report import build_report
+from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
@@ -56,9 +57,13 @@ def check_report(request: ReportOptions) -> NoReturn:
             if rechecked is not None and rechecked.certified is None:
                 _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
             certified = None if rechecked is None else rechecked.certified
-            build = report_of if isinstance(received.report, Report) else legacy_build.report_of
+            is_current = isinstance(received.report, Report)
+            build = report_of if is_current else legacy_build.report_of
+            generate = try_generate_node if is_current else try_generate_node_for_format_1
             parts = frozenset(received.report.asked)
-            report, _, _ = build_report(protocol, parts, lambda *_: certified, request.jobs, show_progress, build)
+            report, _, _ = build_report(
+                protocol, parts, lambda *_: certified, request.jobs, show_progress, build, generate
+            )
         differences = compare_reports(received, report)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
         _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)

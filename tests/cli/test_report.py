@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from click.exceptions import Exit
 
+from oneleader import api
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.report import run as report
+from oneleader.cli.report_sections import find_unavailable_sections
+from oneleader.tools.report.build import COMPARISON, SIMULATION
 from tests.modelcheck.proof.certificate.write_support import SPEC
 from tests.paths import ROOT
 from tests.support.commands import run_cli
@@ -78,3 +82,13 @@ def test_report_for_violated_spec_exits_with_1(tmp_path: Path) -> None:
     found = run("half_is_enough", "--format", "md", "--out", str(tmp_path / "found"))
     assert found.returncode == 1, found.stderr
     assert (tmp_path / "found").read_text().startswith("## half&#95;is&#95;enough: violated\n")
+
+
+def test_spec_with_given_constants_has_no_simulation_or_comparison():
+    reasons = find_unavailable_sections(api.load("priority"), Mock())
+    assert set(reasons) == {SIMULATION, COMPARISON}
+
+
+def test_compare_rejects_given_constants():
+    with pytest.raises(api.InputError, match="given"):
+        api.compare(api.load("priority"))

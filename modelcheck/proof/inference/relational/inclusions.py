@@ -168,7 +168,7 @@ class _InclusionSearch:
     def _replaces(self, stronger: Inclusion, weaker: Inclusion) -> bool:
         """Return whether one dependency makes another not worth trying.
 
-        An equality of two numbers may hold in the samples by chance, so a dependency with a single number is retained.
+        An equality of two numbers may hold only in the samples, so a dependency with a single number is retained.
         """
         extra = set(stronger.ties) - set(weaker.ties)
         if not extra or not set(weaker.ties) < set(stronger.ties):
