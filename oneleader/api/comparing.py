@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import chain
 from os import PathLike
 from pathlib import Path
@@ -226,7 +226,9 @@ def _status(comparison: Comparison) -> int:
     return UNKNOWN if unknown else 0
 
 
-def _validate_nodes(nodes: Sequence[object]) -> None:
+def _validate_nodes(nodes: object) -> None:
+    if isinstance(nodes, str) or not isinstance(nodes, Collection):
+        raise InputError(f"expected a list of sizes, such as [3, 5], not {type(nodes).__name__}", "nodes")
     expected = f"expected numbers from {SMALLEST} to {LARGEST}, such as 3,4,5"
     if not nodes:
         raise InputError(expected, "nodes")

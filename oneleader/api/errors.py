@@ -90,6 +90,7 @@ def public(function: Callable[P, R]) -> Callable[P, R]:
             name = problem.source.name
             lines = (
                 f"{name}:{diagnostic.span.line}:{diagnostic.span.column}: {diagnostic.code} {diagnostic.message}"
+                + (f"; {diagnostic.help}" if diagnostic.help else "")
                 for diagnostic in problem.diagnostics
             )
             problem.args = ("\n".join(lines),)

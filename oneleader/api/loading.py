@@ -25,9 +25,11 @@ def load(spec: str | PathLike[str], *, on_warning: Callable[[Diagnostic], None] 
 
     Raises:
         SpecError: The spec has errors.
-        InputError: The file does not exist, or is not text.
+        InputError: The file does not exist or is not text, or `spec` is the text of a spec instead of its path.
         OSError: The file cannot be read.
     """
+    if isinstance(spec, str) and "\n" in spec:
+        raise InputError("expected a path or a name; use `parse` for the text of a spec", "spec")
     file = find_spec_file(Path(spec))
     try:
         text = read_text(file)

@@ -275,8 +275,8 @@ def _add_clauses(protocol: Protocol, file: Path) -> Protocol:
 
 def _validate_sizes(sizes: object) -> tuple[int | None, ...]:
     expected = f"expected numbers from 1 to {MAX_SIZE} or `any`, such as 3,4,5,any"
-    sizes = (sizes,) if isinstance(sizes, str) else sizes
-    if not isinstance(sizes, Collection):
+    sizes = (sizes,) if sizes == ANY else sizes
+    if isinstance(sizes, str) or not isinstance(sizes, Collection):
         raise InputError(f"expected a list of sizes, such as [3, 5], not {type(sizes).__name__}", "sizes")
     if not sizes:
         raise InputError(expected, "sizes")

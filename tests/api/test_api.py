@@ -172,6 +172,27 @@ def test_invalid_argument_raises_input_error(call, argument):
     assert raised.value.argument == argument
 
 
+@pytest.mark.parametrize("sizes", [3, "3,5"])
+@pytest.mark.parametrize(("function", "argument"), [(api.prove, "sizes"), (api.compare, "nodes")])
+def test_sizes_that_are_not_a_list_are_rejected_with_an_example(function, argument, sizes):
+    with pytest.raises(api.InputError, match=re.escape("[3, 5]")) as raised:
+        function(api.load("raft"), **{argument: sizes})
+    assert raised.value.argument == argument
+
+
+def test_load_refers_the_text_of_a_spec_to_parse():
+    with pytest.raises(api.InputError, match="`parse`"):
+        api.load(ELDEST.read_text(encoding="utf-8"))
+
+
+def test_spec_error_includes_the_suggested_fix():
+    with pytest.raises(api.SpecError) as raised:
+        api.check(api.load("raft"), within="3 nodes")
+    (diagnostic,) = raised.value.diagnostics
+    assert diagnostic.help
+    assert diagnostic.help in str(raised.value)
+
+
 def test_spec_error_names_its_location_and_survives_pickling():
     with pytest.raises(api.SpecError, match=r"^my\.elect:2:1: E0101 ") as raised:
         api.parse("protocol x\nfoo bar\n", "my.elect")
