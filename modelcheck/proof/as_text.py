@@ -9,7 +9,7 @@ from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.discharge import NOT_COVERED
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.networks import holds_on_any_network
-from oneleader.modelcheck.proof.recovery.claims import describe_recovery, summarize_recovery
+from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.result import InvariantGap, Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
@@ -70,7 +70,8 @@ def _describe_in_full(proof: Proof) -> Iterator[str]:
             yield f"Inferred invariant{_describe_restriction(part)}:\n"
             yield format_clauses(part.found)
     for recovery in proof.recovery:
-        yield f"Schedules for {recovery.goal}, {describe_sizes(proof.setting(recovery.size))}:"
+        claim = ELECTION_CLAIMS.get(recovery.goal, recovery.goal)
+        yield f"Recovery schedules for {describe_sizes(proof.setting(recovery.size))} ({claim}):"
         for schedule in dict.fromkeys(steps for strategy in recovery.strategies for steps in strategy.schedules):
             yield f"  {', '.join(map(str, schedule)) or 'no steps'}"
         yield ""

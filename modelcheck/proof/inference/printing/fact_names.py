@@ -1,4 +1,4 @@
-"""Describe and name relational clauses, as in `relates ballot and promised of each promise message and its sender`."""
+"""Describe and name relational clauses, as in `a condition on term for each vote message and its sender`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def describe_invariant_part(part: Clause | Lemma) -> ClauseDescription:
         return ClauseDescription(part.role, (truncate_name(slugify(part.name)),))
     names = list(dict.fromkeys(name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])))
     listed = " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:]))) or "the processes"
-    text = f"{'relates' if len(names) > 1 else 'restricts'} {listed} of {_describe_subjects(part)}"
+    text = f"a condition on {listed} for {_describe_subjects(part)}"
     facts = dict.fromkeys(fact.of or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS)
     is_pair = len({fact.name for fact in part.frame.facts}) < len(part.frame.facts)
     words = (*facts, "pair" if is_pair else "", " and ".join(names) or "processes")
@@ -41,11 +41,12 @@ def _describe_subjects(clause: Clause) -> str:
     if not others:
         return f"each {_describe_fact(first)}"
     (second,), joined = others, clause.frame.joined
+    one, other = _describe_fact(first), _describe_fact(second)
+    pair = f"each pair of {one}s" if one == other and first.form is not Form.MEMBER else f"each {one} and {other}"
     if joined is None:
-        return f"each {_describe_fact(first)} and each {_describe_fact(second)}"
+        return pair
     if second.form is not Form.PROCESS:
-        kind = get_process_kind(second.bound[0])
-        return f"each {_describe_fact(first)} and each {_describe_fact(second)} of the same {kind}"
+        return f"{pair} involving the same {get_process_kind(second.bound[0])}"
     if first.form is Form.MESSAGE:
         return f"each {_describe_fact(first)} and its {('sender', 'receiver')[joined]}"
     return f"each {_describe_fact(first)}"

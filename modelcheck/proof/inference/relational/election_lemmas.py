@@ -80,7 +80,9 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
         if voter.type == owner.type:
             memberships.append(Logical(Connective.OR, equality(voter, owner), has_voted))
         what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.of)
-        name, role = f"{what} has {vote.of} quorum", f"a quorum has sent the {vote.of} messages behind each such {what}"
+        subjects = {Form.LED: "past or present leader", Form.PROCESS: "process in this role"}
+        name = f"{what} has {vote.of} quorum"
+        role = f"a quorum has sent {vote.of} messages for each {subjects.get(subject.form, f'{what} message')}"
         for membership in memberships:
             voters = Comprehension(voter, everyone(voter), membership, everyone(voter).type)
             for is_quorum in _iter_quorum_tests(protocol, owner, voters):

@@ -55,10 +55,16 @@ class Inclusion:
         exists = self.witness.quantified(Quantifier.EXISTS, conjoin_expressions(same))
         column = self.subject.columns[self.ties[0][0]]
         subject = column.variable if isinstance(column, Read) else self.subject.of
+        phrases = {
+            Form.MEMBER: f"membership in {subject}",
+            Form.MESSAGE: f"the {subject} message",
+            Form.LED: "leadership",
+        }
+        phrase = subject if isinstance(column, Read) else phrases.get(self.subject.form, subject)
         if self.witness.form is Form.LED:
-            name, role = f"{subject} from leader", f"{subject} comes from a past or present leader"
+            name, role = f"{subject} from leader", f"{phrase} comes from a past or present leader"
         else:
-            name, role = f"{subject} from {self.witness.of}", f"{subject} is justified by a {self.witness.of} message"
+            name, role = f"{subject} from {self.witness.of}", f"{phrase} requires a matching {self.witness.of} message"
         return Lemma(make_universal_implication([self.subject], list(self.premises), exists), name, role)
 
 
