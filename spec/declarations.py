@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from oneleader.spec import syntax
 from oneleader.spec.compound import SIZE, CompoundType, Shape, part_name
 from oneleader.spec.founders import FOUNDERS
@@ -235,7 +237,8 @@ def bind_all(word: syntax.Word, shape: Shape, place: Context, names: Names) -> t
     reject_shadowing(word, place, names)
     locals: list[Local] = []
     for name, of in shape.fields:
-        locals.append(bind(syntax.Word(part_name(word.text, name), word.span), of, place, names))
+        local = bind(syntax.Word(part_name(word.text, name), word.span), of, place, names)
+        locals.append(replace(local, part_of=word.text))
         place = place.with_local(locals[-1])
     return tuple(locals), place.with_shape(word.text, shape)
 

@@ -42,6 +42,8 @@ class Local:
     name: str
     type: Type
     span: Span = _span_field()
+    part_of: str | None = field(default=None, compare=False, repr=False)
+    """Where the local is bound, the name of the record or list that it is a part of."""
 
 
 @dataclass(frozen=True, slots=True)

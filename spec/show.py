@@ -193,7 +193,8 @@ def show_over(expression: MessageQuantification | LeaderQuantification) -> str:
         return f"{expression.process.name} led with {expression.token.name}"
 
     def show_pattern(message: str, parameters: tuple[Local, ...]) -> str:
-        return f"{message}({', '.join(parameter.name for parameter in parameters)})"
+        names = dict.fromkeys(parameter.part_of or parameter.name for parameter in parameters)
+        return f"{message}({', '.join(names)})"
 
     first = show_pattern(expression.message, expression.parameters)
     endpoints = f"from {expression.sender.name} to {expression.receiver.name}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import fields, is_dataclass, replace
+from itertools import zip_longest
 from typing import Any
 
 from oneleader.modelcheck.proof.inference.atom import Atom, Filling, conjoin_expressions, equality, get_process_kind
@@ -39,6 +40,7 @@ class _NameGenerator:
             self.taken |= {kind.name, *(v.name for v in kind.variables), *(t.name for t in kind.timers)}
         self.taken |= {m.name for m in protocol.messages} | {d.name for d in protocol.definitions}
         self.taken |= {p.name for p in protocol.procedures} | {v for of in protocol.types for v in of.values}
+        self.taken |= {v.part.of for kind in protocol.kinds for v in kind.variables if v.part is not None}
 
     def fresh(self, wanted: str) -> str:
         letters = "abcdefghijklmnopqrstuvwxyz"
@@ -165,8 +167,20 @@ class ClauseWriter:
         self.binders.append(binder)
 
     def parameters(self, name: str) -> tuple[Local, ...]:
+        """Return new variables for the fields of a message. The parts of a record or list are named after it."""
         message = self.protocol.message(name)
-        return tuple(self.local("t" if is_number(of) else parameter, of) for parameter, of in message.parameters)
+        wholes: dict[str, str] = {}
+        variables = []
+        for (parameter, of), part in zip_longest(message.parameters, message.parts):
+            if part is None:
+                variables.append(self.local("t" if is_number(of) else parameter, of))
+                continue
+            if part.of not in wholes:
+                wholes[part.of] = self.names.fresh(part.of)
+            self.identity -= 1
+            whole = wholes[part.of]
+            variables.append(Local(self.identity, whole + parameter.removeprefix(part.of), of, part_of=whole))
+        return tuple(variables)
 
     def renamed(self, expression: Expression) -> Expression:
         """Return the expression with fresh names for the variables that it binds."""
@@ -175,6 +189,9 @@ class ClauseWriter:
             bound: list[Local] = []
             match part:
                 case MessageQuantification():
+                    for message, parameters in filter(None, ((part.message, part.parameters), part.later)):
+                        if self.protocol.message(message).parts and not names.keys() >= set(parameters):
+                            names |= zip(parameters, self.parameters(message), strict=True)
                     bound = [*part.parameters, part.sender, part.receiver, *(part.later[1] if part.later else ())]
                 case LeaderQuantification():
                     bound = [part.process, part.token]
