@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
@@ -199,11 +200,12 @@ def _prove_relationally(protocol: Protocol, wanted: ProofOptions, under: Assumpt
         with enforce_deadline(halfway.extend(GRACE_SECONDS)):
             settings = _make_search_settings(protocol, under)
             invariant = infer_relational_invariant(settings, find_singleton_kinds(protocol), notify, halfway, is_enough)
-    except (DeadlineExceededError, UnprovableError):
+    except (DeadlineExceededError, UnprovableError, SpecError):
         invariant = None
-    if invariant is None or (trials and not _needs_larger_world(trials[-1])):
-        return trials[-1] if trials else None
-    return _choose_best(trials, _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+    if invariant is not None and (not trials or _needs_larger_world(trials[-1])):
+        with suppress(SpecError):
+            return _choose_best(trials, _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+    return trials[-1] if trials else None
 
 
 def _needs_larger_world(proof: Proof) -> bool:
@@ -216,6 +218,7 @@ def _needs_larger_world(proof: Proof) -> bool:
 def _discharge_relational_invariant(
     protocol: Protocol, invariant: RelationalInvariant, wanted: ProofOptions, under: Assumptions, notify: Tell
 ) -> Proof:
+    """Append the invariant to the spec and prove it. Raises SpecError if the language cannot express a clause."""
     printed_clauses, clauses, needs = declare_relational_invariant(protocol, invariant, under.without)
     extended = append_clauses(protocol, printed_clauses)
     sizes = _discharge_sizes(extended, list(clauses), wanted, under, notify, needs)

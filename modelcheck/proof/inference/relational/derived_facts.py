@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
+from math import prod
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
 from oneleader.modelcheck.proof.inference.relational.fact import WIDE, Fact, Form, comparison_sort, list_fact_types
@@ -18,6 +19,8 @@ from oneleader.spec.types import BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10
 """The offset that gives a request other variables than any fact that is not joined."""
+MAX_ROLES_PER_SEND = 16
+"""The most combinations of flags that get their own fact types. Beyond that, a message is not split into roles."""
 
 
 def list_all_fact_types(protocol: Protocol, place: int = 0) -> list[Fact]:
@@ -84,6 +87,8 @@ def _iter_roles(fact: Fact, send: Effect, fields: frozenset[Local]) -> Iterator[
             every = of.values if isinstance(of, EnumType) else (False, True)
             values = [argument.value] if isinstance(argument, Constant) else every
             choices.append([(at, Constant(value, of)) for value in values])
+    if prod(map(len, choices)) > MAX_ROLES_PER_SEND:
+        choices = []
     return (replace(fact, flags=flags) for flags in product(*choices))
 
 

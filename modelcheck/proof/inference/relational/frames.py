@@ -14,6 +14,7 @@ from itertools import combinations, combinations_with_replacement, product
 import numpy as np
 from numpy.typing import NDArray
 
+from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.candidates import rename_variables
 from oneleader.modelcheck.proof.inference.invariant_atoms import find_compared_constants
@@ -56,6 +57,8 @@ COMPARISONS = {
 }
 """Comparisons by the bit mask of the orderings that they allow."""
 EQUALITY_MASKS = (EQUAL, LESS | GREATER)
+MAX_FACT_TYPES, MAX_CLAUSES = 64, 200_000_000
+"""The limits of the search. Each pair of fact types has frames, and each possible clause takes a byte of memory."""
 
 Truths = NDArray[np.bool_]
 
@@ -182,8 +185,13 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
 
     There are frames for single facts and for pairs joined on a process. Unjoined pairs consist of a fact and a process,
     or of two facts of the same type.
+
+    Raises:
+        UnprovableError: The protocol has too many fact types or possible clauses.
     """
     first, second = list_all_fact_types(protocol, 0), list_all_fact_types(protocol, 1)
+    if len(first) > MAX_FACT_TYPES:
+        raise UnprovableError("this many types of messages")
     numbers = sorted({0, *find_compared_constants(protocol)})
     ordered = {ProcessType(kind.name) for kind in protocol.kinds if kind.ordered}
     frames = [_make_frame((fact,), None, numbers, ordered) for fact in first if fact.form is not Form.MEMBER]
@@ -201,6 +209,8 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
         if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later):
             joins.append(None)
         frames += [_make_frame((first_fact, second_fact), joined, numbers, ordered) for joined in joins]
+    if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
+        raise UnprovableError("this many variables and message fields")
     return tuple(frame for frame in frames if frame.literals)
 
 

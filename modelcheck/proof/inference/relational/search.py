@@ -102,6 +102,7 @@ def infer_relational_invariant(
     first = settings[SIZES[0]]
     protocol = first.protocol
     effort = CONSENSUS_EFFORT if is_consensus else ELECTION_EFFORT
+    frames = build_frames(protocol)
     by_size = _sample_states(settings, effort.steps_by_size)
     samples = [
         item
@@ -110,7 +111,7 @@ def infer_relational_invariant(
         if all(abs(number) < TABLE_NUMBER_LIMIT for number in item.numbers)
     ]
     tables = build_tables(protocol, samples)
-    frames, candidates = build_frames(protocol), _generate_lemmas(protocol, samples, tables, effort)
+    candidates = _generate_lemmas(protocol, samples, tables, effort)
     names = [item.name for item in list_state_properties(first) if item.name != MINORITY_CANNOT_ELECT]
     if reduced is not None:
         frames = tuple(frame for frame in frames if all(fact.form is not Form.LED for fact in frame.facts))
