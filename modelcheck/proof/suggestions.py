@@ -25,14 +25,15 @@ def check_suggestions(proof: Proof, seconds: float, notify: Callable[[str], None
         suggestions = part.lacking.wanted if seconds and part.original.checks else ()
         if suggestions:
             notify("model-checking the clauses that might complete the invariant")
-        valid = tuple((clause, step) for clause, step in suggestions if _holds_in_first_check(part, clause, seconds))
+        restricted = ((replace(clause, without=part.without), step) for clause, step in suggestions)
+        valid = tuple((clause, step) for clause, step in restricted if _holds_in_first_check(part, clause, seconds))
         return replace(part, lacking=replace(part.lacking, wanted=valid))
 
     return replace(filter_part(proof), beside=tuple(map(filter_part, proof.beside)))
 
 
 def _holds_in_first_check(proof: Proof, clause: ClauseDeclaration, seconds: float) -> bool:
-    extended = append_clauses(proof.original, (replace(clause, without=proof.without),))
+    extended = append_clauses(proof.original, (clause,))
     extended = replace(extended, properties=tuple(item for item in extended.properties if item.kind in IN_EVERY_STATE))
     verdicts: list[Verdict] = []
     explore_checks(replace(proof, original=extended), seconds, extended.checks[:1], verdicts.append)
