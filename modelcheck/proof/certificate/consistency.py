@@ -18,9 +18,12 @@ from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import describe_claims_under, list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
+from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.fields import with_parts
 from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.parser import parse
+from oneleader.spec.protocol import Local, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
@@ -202,30 +205,45 @@ def verify_only_invariants_added(original: str, whole: Protocol) -> Iterator[str
     # The added text must start a declaration in the first column, so that it cannot extend the last declaration.
     first = next((line for line in text[len(prefix) :].split("\n") if line.strip() and not line.startswith("#")), "")
     lines = prefix.count("\n")
-    added = [item for item in whole.properties if item.span.line > lines]
-    if not first.startswith(("invariant ", "define ")) or any(
-        item.kind is not PropertyKind.INVARIANT for item in added
-    ):
+    added = [item for item in parse(whole.source).items if item.span.line > lines]
+    if not first.startswith(("invariant ", "define ")) or not all(map(_is_invariant_or_definition, added)):
         yield "proof.elect adds more than invariants to spec.elect"
         return
     before = check(Source("spec.elect", original))[0]
     kept = replace(whole, properties=tuple(item for item in whole.properties if item.span.line <= lines))
     # A clause may bring in the built-in majority. Any other new definition of a quorum would change what is claimed.
     defines_quorum = any(item.name.partition(":")[0] == QUORUM and item.span.line > lines for item in whole.definitions)
-    keeps_definitions = set(before.definitions) <= set(whole.definitions)
+    keeps_definitions = set(map(_renumber_locals, before.definitions)) <= set(map(_renumber_locals, whole.definitions))
     if defines_quorum or not keeps_definitions or _comparison_key(before) != _comparison_key(kept):
         yield "proof.elect is not spec.elect with invariants added"
 
 
+def _is_invariant_or_definition(item: syntax.Item) -> bool:
+    is_invariant = isinstance(item, syntax.PropertyItem) and item.keyword == PropertyKind.INVARIANT.value
+    return is_invariant or isinstance(item, syntax.DefinitionItem)
+
+
+def _renumber_locals(declaration: object) -> object:
+    """Return a copy with locals numbered in order of appearance, because an added definition shifts their numbers."""
+    numbers: dict[int, int] = {}
+
+    def renumber(part: object) -> object:
+        if isinstance(part, Local):
+            return replace(part, identity=numbers.setdefault(part.identity, len(numbers)))
+        return with_parts(part, renumber)
+
+    return renumber(declaration)
+
+
 def _comparison_key(protocol: Protocol) -> tuple[object, ...]:
-    """Return a key for comparing protocols that omits definitions and the numbering of locals in properties."""
+    """Return a key for comparing protocols that omits definitions and the numbering of locals."""
     properties = [
         (p.kind, p.name, p.description, p.about, p.without, p.span, *(show(e) for e in (p.expression, p.then) if e))
         for p in protocol.properties
     ]
     parts = (protocol.name, protocol.description, protocol.types, protocol.kinds, protocol.messages)
     steps = (protocol.handlers, protocol.procedures, protocol.leader, protocol.timing)
-    return (*parts, *steps, protocol.network, protocol.faults, protocol.checks, properties)
+    return (*parts, _renumber_locals(steps), protocol.network, protocol.faults, protocol.checks, properties)
 
 
 def verify_size_descriptions(claimed: CertificateContents, whole: Protocol) -> Iterator[str]:

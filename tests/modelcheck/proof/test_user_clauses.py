@@ -10,6 +10,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proo
 from oneleader.modelcheck.proof.result import InvariantGap
 from oneleader.modelcheck.proof.suggestions import check_suggestions
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -56,6 +57,24 @@ def test_clauses_file_may_start_with_a_definition(tmp_path):
     assert api.prove(api.parse(SPEC), sizes=["any"], clauses=clauses, search=False).answer == "proved"
 
 
+def test_definition_with_parameters_leaves_the_locals_of_the_spec_unchanged(tmp_path):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("define of(m: node): (m.round, m)\ninvariant bounded: forall n led with t: t <= of(n)\n")
+    spec = SPEC + "input rest(flag: bool):\n    leads := leads and flag\n"
+    assert api.prove(api.parse(spec), sizes=["any"], clauses=clauses, search=False).answer == "proved"
+
+
+@pytest.mark.parametrize(
+    "text", ["define last(l: list 0..1 of nat): 0", "define yes(): true\nrefines raft"], ids=["last", "refines"]
+)
+def test_clauses_file_cannot_change_the_spec(tmp_path, text):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text(f"{text}\n")
+    spec = SPEC.replace("    leads: bool", "    log: list 0..1 of nat = {}\n    leads: bool")
+    with pytest.raises(api.InputError):
+        api.prove(api.parse(spec + "safety empty: last(log) == 0\n"), clauses=clauses)
+
+
 def test_clauses_file_cannot_redefine_the_quorum(tmp_path):
     clauses = tmp_path / "my.invariant"
     clauses.write_text("define quorum(s: set of node): true\ninvariant any_set: quorum({})\n")
@@ -70,3 +89,12 @@ def test_only_model_checked_clauses_are_suggested(seconds, expected):
     proof = make_unattempted_proof(check(Source("spec", SPEC))[0], ProofOptions((3,)))
     checked = check_suggestions(replace(proof, lacking=InvariantGap("goal", "a step", wanted)), seconds, lambda _: None)
     assert [clause.name for clause, _ in checked.lacking.wanted] == expected
+
+
+def test_suggestion_names_the_faults_that_its_check_excluded():
+    clause = ClauseDeclaration("stays_leader", "", parse_clause("forall n led with t: n.leads"))
+    proof = make_unattempted_proof(check(Source("spec", f"{SPEC}faults: restart\n"))[0], ProofOptions((3,)))
+    gap = InvariantGap("goal", "a step", ((clause, "a step"),))
+    proof = replace(proof, without=frozenset({FaultKind.RESTART}), lacking=gap)
+    ((suggested, _),) = check_suggestions(proof, 600.0, lambda _: None).lacking.wanted
+    assert suggested.text.startswith("invariant stays_leader without restart:")
