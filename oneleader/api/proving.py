@@ -217,12 +217,15 @@ def _prove_or_refute(
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
-        wrong, proof = explore(protocol.checks[:1]), None
+        wrong, proof, is_reused = explore(protocol.checks[:1]), None, False
         if wrong is None and use_stored:
             require_solvers()
-            stored = prove_from_stored(protocol, wanted, progress, load_previous_invariant(protocol) if reuse else ())
+            previous = load_previous_invariant(protocol) if reuse else ()
+            stored = prove_from_stored(protocol, wanted, progress, previous)
+            is_reused = stored is not None and stored.found == previous
             proof = None if stored is None else add_recovery(stored, wanted, progress)
-        if wrong is None and (proof is None or _needs_more_checks(proof, explored)):
+        # The answer must not depend on an earlier run, so its invariant replaces only the search.
+        if wrong is None and (proof is None or is_reused or _needs_more_checks(proof, explored)):
             wrong = explore(protocol.checks[1:])
         if wrong is not None:
             return make_unattempted_proof(protocol, wanted), wrong

@@ -55,3 +55,9 @@ def test_previous_invariant_does_not_prove_a_broken_spec(clause):
     broken = SPEC.replace("third implies first", "size({n in node if n.third}) <= 1")
     save_invariant(api.parse(broken), f"invariant saved: {clause}\n")
     assert prove(broken)[:2] == ("violated", True)
+
+
+def test_previous_invariant_does_not_skip_the_later_checks():
+    spec = SPEC + "safety few: size({n in node if n.third}) <= 3\ncheck larger: 4 nodes\n"
+    save_invariant(api.parse(spec), "invariant saved: (third implies second) and (second implies first)\n")
+    assert prove(spec)[:2] == ("violated", True)
