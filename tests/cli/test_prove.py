@@ -52,7 +52,7 @@ def test_interrupting_a_search_leaves_no_traceback() -> None:
     with subprocess.Popen(command, stderr=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT) as process:
         assert process.stderr is not None
         said = ""
-        while "atoms" not in said:
+        while "sampled" not in said:
             said = process.stderr.readline()
             assert said, "the command ended before the search began"
         process.send_signal(signal.SIGINT)

@@ -12,6 +12,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.inference.backward_search_support import ELECTION
 
+pytestmark = pytest.mark.usefixtures("houdini_for_elections")
+
 VOTES_TWICE = ELECTION.replace("if voted == none", "if true")
 
 

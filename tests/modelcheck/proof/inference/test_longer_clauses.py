@@ -14,6 +14,8 @@ from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
+pytestmark = pytest.mark.usefixtures("houdini_for_elections")
+
 ELECTIONS = Path("bench/elections")
 
 

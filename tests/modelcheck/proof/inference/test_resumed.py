@@ -19,6 +19,7 @@ class InterruptionError(Exception):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("houdini_for_elections")
 @pytest.mark.parametrize(
     ("text", "of", "each"), [(ELECTION, backward_search, 12), (TEXT, chain, 12)], ids=["back", "facts"]
 )
@@ -40,7 +41,6 @@ def test_repeatedly_interrupted_search_finishes_by_resuming(text, of, each, tmp_
                 assert prove(protocol, ProofOptions((3,), seconds=120.0, search_seconds=3600.0), lambda _: None).proved
         except InterruptionError:
             continue
-        print(tries)
         assert tries
         assert not pieces.problem
         return
