@@ -42,17 +42,22 @@ class Ran:
     told: str
     kept: frozenset[str]
     taken: frozenset[str]
+    command: str
 
     @property
     def figures(self) -> Any:
-        return self.status, _untimed(json.loads(self.shown))
+        document = json.loads(self.shown)
+        # `upgrade` searches on several threads, so its memory use differs even between uninterrupted runs.
+        return self.status, _untimed(document, ("took", "bytes") if self.command == "upgrade" else ("took",))
 
 
-def _untimed(value: Any) -> Any:
+def _untimed(value: Any, ignored: tuple[str, ...] = ("took",)) -> Any:
     if isinstance(value, list):
-        return list(map(_untimed, value))
+        return [_untimed(item, ignored) for item in value]
     if isinstance(value, dict):
-        return {key: _untimed(one) for key, one in value.items() if "seconds" not in key and key != "took"}
+        return {
+            key: _untimed(one, ignored) for key, one in value.items() if "seconds" not in key and key not in ignored
+        }
     return value
 
 
@@ -75,7 +80,7 @@ class Commands:
         assert "could not be saved" not in done.stderr
         lines = [line.split() for line in log.read_text(encoding="utf-8").splitlines()]
         kept, taken = (frozenset(key for what, key in lines if what == one) for one in ("kept", "taken"))
-        return Ran(done.returncode, done.stdout, done.stderr, kept, taken)
+        return Ran(done.returncode, done.stdout, done.stderr, kept, taken, arguments[0])
 
     def resumed(self, *arguments: str, until: tuple[int, int] = (0, 0), **changes: str) -> Ran:
         """`until` is a signal, and after how many pieces it comes."""

@@ -57,6 +57,13 @@ def _is_deep(aim: ProofGoal) -> bool:
     return isinstance(aim, Goal | str) or (isinstance(aim, Lemma) and aim.is_deep)
 
 
+def _is_detour(aim: ProofGoal, part: InvariantPart) -> bool:
+    """Return whether a proof of `aim` should avoid `part`. SMT solvers often miss such an indirect argument."""
+    if isinstance(aim, Clause) and not isinstance(part, Clause):
+        return isinstance(part, str) or part.is_last_resort or part.is_deep
+    return False
+
+
 @dataclass(frozen=True)
 class WorldStep:
     """The indices of a world and of one of its steps, and the step's name."""
@@ -188,7 +195,8 @@ class BackwardSearch:
             ]
             replacements = []
             for aim, world, place, violation in uses:
-                core = world.core(violation, others)
+                usable = [other for other in others if not _is_detour(aim, other) or other in self.used[aim][place]]
+                core = world.core(violation, usable)
                 if core is None:
                     break
                 replacements.append((aim, world, place, violation, core))
@@ -219,6 +227,8 @@ class BackwardSearch:
         """Return hypotheses that rule out a violation. If there are none, drop the violated clauses and return None."""
 
         def may_help(part: InvariantPart, rank: Rank) -> bool:
+            if rank < Rank.LONG and _is_detour(aim, part):
+                return False
             return part == aim or (weight(part)[0] <= rank and (_is_deep(aim) or not _is_deep(part)))
 
         wanted = {hypothesis: None for hypothesis in self.wanted() if not isinstance(hypothesis, Goal)}

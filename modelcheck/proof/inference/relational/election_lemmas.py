@@ -86,7 +86,8 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
         for membership in memberships:
             voters = Comprehension(voter, everyone(voter), membership, everyone(voter).type)
             for is_quorum in _iter_quorum_tests(protocol, owner, voters):
-                yield Lemma(make_universal_implication([subject], list(tally.premises), is_quorum), name, role)
+                expression = make_universal_implication([subject], list(tally.premises), is_quorum)
+                yield Lemma(expression, name, role, is_last_resort=True)
 
 
 def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:

@@ -77,6 +77,8 @@ class Lemma:
     role: str
     has_origin: bool = False
     is_deep: bool = False
+    is_last_resort: bool = False
+    """Whether frame clauses should depend on this lemma only if simpler hypotheses do not suffice."""
     printed: Expression | None = None
     """The expression to print and prove, if the search works on a simplified protocol."""
 

@@ -139,10 +139,24 @@ def infer_relational_invariant(
         largest = min(max(sampled, MIN_LARGEST_NUMBER), effort.largest_number)
         return WorldQueries(SmallWorld(abstract_quorums(settings[size], singletons), largest))
 
-    worlds = (build_world(size) for size in SIZES if size in settings)
     entry = CacheEntry[RelationalCheckpoint]((cache_key, "so far"), among)
-    work = partial(_run_backward_search, chain, worlds, entry, None if is_consensus else is_enough)
-    return compute_cached(cache_key, work, among=among)
+
+    def search_worlds(sizes: Sequence[int], *, drops_redundant: bool) -> RelationalInvariant | None:
+        remaining = [size for size in sizes if size in settings][len(chain.worlds) :]
+        if not _run_backward_search(chain, ((size, build_world(size)) for size in remaining), entry):
+            return None
+        if drops_redundant:
+            chain.drop_redundant_parts()
+        result = _build_result(chain)
+        notify(f"{chain.states} states examined; {len(result.parts)} clauses are needed")
+        return result
+
+    if not is_consensus:
+        search_small_worlds = partial(search_worlds, SIZES[:-1], drops_redundant=True)
+        early = compute_cached((cache_key, "small worlds"), search_small_worlds, among=among)
+        if early is None or is_enough(early):
+            return early
+    return compute_cached(cache_key, partial(search_worlds, SIZES, drops_redundant=False), among=among)
 
 
 def _mentions_past_leaders(expression: Expression) -> bool:
@@ -150,12 +164,10 @@ def _mentions_past_leaders(expression: Expression) -> bool:
 
 
 def _run_backward_search(
-    chain: BackwardSearch,
-    worlds: Iterable[WorldQueries],
-    entry: CacheEntry[RelationalCheckpoint],
-    is_enough: Callable[[RelationalInvariant], bool] | None,
-) -> RelationalInvariant | None:
-    for size, world in zip(SIZES, worlds, strict=False):
+    chain: BackwardSearch, worlds: Iterable[tuple[int, WorldQueries]], entry: CacheEntry[RelationalCheckpoint]
+) -> bool:
+    """Add each world, given with its size, and prove the goals in it. Return whether all goals were proved."""
+    for size, world in worlds:
         chain.add(world)
         for before in entry.found:
             if len(chain.worlds) == before.worlds:
@@ -166,17 +178,10 @@ def _run_backward_search(
             unproved = chain.prove_goals(reached)
         if unproved is not None:
             chain.tell(f"{chain.states} states examined; no clause preserves {unproved.name}")
-            return None
+            return False
         if size != SIZES[1]:
             chain.minimize_hypotheses()
-        elif is_enough is not None:
-            chain.drop_redundant_parts()
-            chain.tell(f"{chain.states} states examined; {len(_build_result(chain).parts)} clauses are needed")
-            if is_enough(_build_result(chain)):
-                return _build_result(chain)
-    result = _build_result(chain)
-    chain.tell(f"{chain.states} states examined; {len(result.parts)} clauses are needed, and all are proved")
-    return result
+    return True
 
 
 def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, int]) -> dict[int, list[Sample]]:
