@@ -110,15 +110,11 @@ def _format_given(protocol: Protocol, groups: tuple[Group, ...]) -> tuple[str, .
 def _choose_example(constant: Variable, index: int) -> bool | int | str:
     """Return a value of a `given` constant for the process `index`. Values differ only if they must."""
     offset = index if constant.given is GivenConstraint.DISTINCT else 0
-    match constant.type:
-        case BoolType():
-            return bool(offset)
-        case EnumType(values):
-            return values[offset % len(values)]
-        case IntType(low, _):
-            return low + offset
-        case _:
-            return offset
+    if isinstance(constant.type, BoolType):
+        return bool(offset)
+    if isinstance(constant.type, EnumType):
+        return constant.type.values[offset % len(constant.type.values)]
+    return constant.type.low + offset if isinstance(constant.type, IntType) else offset
 
 
 def _format_duration(low: int, high: int) -> str:

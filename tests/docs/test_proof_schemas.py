@@ -82,7 +82,7 @@ def assert_fits(schema: str, printed: Printed, answer: str) -> Any:
         (FORGETFUL, ("--no-search", "--sizes", "3"), "violated", 1, True),
         (APART, ("--no-search", "--sizes", "2"), "violated", 1, False),
         (WEAK, ("--no-search", "--sizes", "3"), "unknown", 3, True),
-        (WEAK, ("--no-search", "--sizes", "any", "--time", "0.5"), "unknown", 3, False),
+        (WEAK, ("--no-search", "--sizes", "any", "--time", "0.5"), "unknown", 3, True),
         (SUMS, ("--no-search", "--sizes", "2,any"), "unknown", 3, False),
     ],
     ids=["proved", "found and proved", "violated", "quorums apart", "a clause short", "not decided", "not covered"],

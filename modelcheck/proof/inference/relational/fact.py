@@ -159,9 +159,8 @@ def _restrict(quantifier: Quantifier, conditions: list[Expression], body: Expres
         return body
     if quantifier is Quantifier.EXISTS:
         return conjoin_expressions([*conditions, *iter_conjuncts(body)])
-    match body:
-        case Logical(Connective.IMPLIES, premise, conclusion):
-            return Logical(Connective.IMPLIES, conjoin_expressions([*conditions, *iter_conjuncts(premise)]), conclusion)
+    if isinstance(body, Logical) and body.connective is Connective.IMPLIES:
+        return replace(body, left=conjoin_expressions([*conditions, *iter_conjuncts(body.left)]))
     return Logical(Connective.IMPLIES, conjoin_expressions(conditions), body)
 
 
