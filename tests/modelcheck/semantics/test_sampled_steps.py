@@ -28,7 +28,10 @@ SPECS = sorted([*ROOT.glob("spec/protocols/*.elect"), *ROOT.glob("spec/broken/*.
 
 def model_at(path: Path) -> Model:
     protocol = without_time(load(path)[0])
-    return min(build_models(protocol, protocol.checks[0], Options()), key=lambda model: sum(model.sizes))
+    models = build_models(protocol, protocol.checks[0], Options())
+    if path.stem in ("priority", "production"):  # Their later row is for one and two nodes, which skip most branches.
+        return models[0]
+    return min(models, key=lambda model: sum(model.sizes))
 
 
 def fails() -> Model:
