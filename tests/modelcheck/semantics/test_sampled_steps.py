@@ -53,6 +53,8 @@ def test_small_sample_covers_every_handler_and_branch(path: Path) -> None:
     )
     if path.stem == "viewstamped":  # its smallest row is for a second round, and leaves a branch to the first row
         models = build_models(protocol, protocol.checks[0], Options())[:1]
+    if path.stem == "priority":  # It reaches a second term only with two nodes.
+        models += build_models(protocol, protocol.checks[0], Options())[-1:]
     found = [sample_steps(model, 1000, 175) for model in models]
     assert {point for one in found for point in one.covered_points} >= expected(models[0])
     assert all(one.states <= 175 for one in found)
