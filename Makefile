@@ -61,16 +61,16 @@ verify: $(RUNTIME) ## check the default election on 3, 4 and 5 nodes, then prove
 JOBS   ?= 3
 PYTEST  = $(BIN)/python -m pytest -n $(JOBS) --dist worksteal $(ARGS)
 
-test: $(DEV) ## run the fast tests; ARGS='...' passes options to pytest
+test: $(DEV) | $(LINKS) ## run the fast tests; ARGS='...' passes options to pytest
 	$(PYTEST) -m "not slow and not external"
 
-slow: $(DEV) ## run the slow tests, and the property tests with more examples
+slow: $(DEV) | $(LINKS) ## run the slow tests, and the property tests with more examples
 	$(PYTEST) -m "(slow or hypothesis) and not external" --hypothesis-profile thorough
 
 external: export PATH := $(abspath $(TOOLS)/bin):$(PATH):/usr/sbin:$(lastword $(wildcard /usr/lib/postgresql/*/bin))
 external: export ONELEADER_TEST_SQLITE ?= $(abspath $(TOOLS)/sqlite-3.22/lib/libsqlite3.so.0)
 external: JOBS = 2
-external: tools ## install TLC, Rumur, SPIN, Lean, servers, a browser and Ray, and run the tests that need them
+external: tools | $(LINKS) ## install TLC, Rumur, SPIN, Lean, servers, a browser and Ray, and run the tests that need them
 	$(PYTEST) -m external --require-tools --hypothesis-profile thorough
 
 tools: $(RAY) ## install what `make external` needs (uses apt and micromamba)
@@ -82,7 +82,7 @@ tools: $(RAY) ## install what `make external` needs (uses apt and micromamba)
 cluster: $(RAY) ## run one search on a local Ray cluster
 	$(BIN)/python -m pytest --require-tools tests/cli/test_on.py::test_a_local_cluster_gives_the_same_verdict
 
-coverage: $(DEV) ## measure the line coverage of `make test`, including child processes
+coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, including child processes
 	rm -rf build/coverage
 	$(BIN)/coverage run -m pytest -n $(JOBS) --dist worksteal $(ARGS) -m "not slow and not external"
 	$(BIN)/coverage combine --quiet

@@ -38,9 +38,13 @@ def test_leaving_the_block_stops_running_and_queued_calls():
     assert set(active_children()) <= before
 
 
+def _exit_abruptly():
+    os._exit(1)  # `make coverage` replaces this function with one that cannot be pickled.
+
+
 def test_dead_worker_raises_instead_of_hanging():
     with process_pool(1) as pool, pytest.raises(BrokenProcessPool):
-        pool.submit(os._exit, 1).result()
+        pool.submit(_exit_abruptly).result()
 
 
 def test_workers_exit_when_their_parent_is_killed():
