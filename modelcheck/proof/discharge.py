@@ -47,6 +47,7 @@ from oneleader.modelcheck.proof.solvers import (
 )
 from oneleader.modelcheck.proof.unsat_core import find_needed_hypotheses
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
+from oneleader.spec.protocol import Constant
 
 Tell = Callable[[str], None]
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
@@ -283,6 +284,8 @@ def _hypotheses_from_needs(size: _SizeProblem, needs: Needs) -> Used:
     Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated.
     """
     uses: Used = {}
+    leader = size.setting.protocol.leader
+    is_literal = leader is not None and isinstance(leader.token, Constant)  # No other term then mentions the token.
     for obligation in size.obligations:
         background = [hypothesis.name for hypothesis in obligation.hypotheses if hypothesis.name not in size.clauses]
         full = {
@@ -299,7 +302,8 @@ def _hypotheses_from_needs(size: _SizeProblem, needs: Needs) -> Used:
             clause_names = (
                 name + EVERYWHERE_SUFFIX * (name in full) for name in dict.fromkeys(named) if name in size.clauses
             )
-            uses[obligation.name][goal.name] = (*background, *clause_names)
+            at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)
+            uses[obligation.name][goal.name] = (*background, *clause_names, *at_token)
     return uses
 
 
