@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import sys
 import tempfile
+from collections.abc import Iterable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -27,6 +29,15 @@ def writable_cache() -> Path:
     except OSError:
         pass
     return Path(_get_fallback_directory().name)
+
+
+def list_oldest(paths: Iterable[Path], keep: int) -> list[Path]:
+    """Return all paths except the `keep` most recently modified ones. Paths that no longer exist are ignored."""
+    times = {}
+    for path in paths:
+        with suppress(OSError):
+            times[path] = path.stat().st_mtime_ns
+    return sorted(times, key=times.__getitem__, reverse=True)[keep:]
 
 
 @cache

@@ -21,7 +21,7 @@ import lark
 from lark import Lark, Token, Tree, UnexpectedInput, UnexpectedToken
 from lark.exceptions import VisitError
 
-from oneleader.spec.cache import writable_cache
+from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.diagnostics import Diagnostic, SpecError, suggest_name
 from oneleader.spec.invisible_chars import without_unseen
 from oneleader.spec.layout import GluedError, Layout, LayoutError, MisindentedError
@@ -46,6 +46,9 @@ MAX_REPAIRED_ERRORS = 20
 
 MAX_REPAIR_CHARACTERS = 20_000
 """The maximum length in characters of a declaration for repairs and error recovery, which both reparse it."""
+
+MAX_CACHED_TABLES = 8
+"""The number of parser tables in the cache. Each version of the grammar, Lark and Python has its own."""
 
 BYTE_ORDER_MARK = "\ufeff"
 
@@ -165,6 +168,10 @@ def build_parser() -> Lark:
     # Building the tables takes longer than most commands do, so they are cached. Lark rebuilds an unreadable cache.
     cache_key = f"{rules} {lark.__version__} {sys.version_info}"
     cache_path = writable_cache() / f"grammar-{hashlib.sha256(cache_key.encode()).hexdigest()[:16]}.tables"
+    if not cache_path.exists():
+        for old in list_oldest(cache_path.parent.glob("grammar-*.tables"), keep=MAX_CACHED_TABLES - 1):
+            with suppress(OSError):
+                old.unlink()
     return Lark(
         rules, parser="lalr", lexer="contextual", postlex=Layout(), propagate_positions=True, cache=str(cache_path)
     )

@@ -11,7 +11,7 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
-from oneleader.spec.cache import cache_directory
+from oneleader.spec.cache import cache_directory, list_oldest
 
 REUSE_VARIABLE = "ONELEADER_REUSE"
 MAX_ENTRIES = 500
@@ -47,7 +47,7 @@ def store_entry(key: str, text: str) -> None:
             file.write(_compute_checksum(path, content) + b"\n" + content)
         Path(file.name).replace(path)
         if len(entries := list(path.parent.iterdir())) > MAX_ENTRIES:
-            for old in sorted(entries, key=lambda entry: entry.stat().st_mtime_ns)[:-MAX_ENTRIES]:
+            for old in list_oldest(entries, keep=MAX_ENTRIES):
                 old.unlink()
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import hashlib
 import os
 import shutil
 import sys
 import tempfile
 import tomllib
+from contextlib import suppress
 from pathlib import Path
 
 from oneleader import runtime
@@ -18,12 +20,13 @@ from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.vendored import vendor_runtime
 from oneleader.spec.builtin import list_builtin_specs
-from oneleader.spec.cache import writable_cache
+from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
 DEFAULT = "production"
 PACKAGE = "elector"
+MAX_CACHED_PACKAGES = 16
 URL_OPTIONS = ("name", "ttl", "once_per", "at_least_once", "insecure")
 BEGIN = (
     "import sys; sys.path.insert(0, sys.argv[1]); sys.argv = ['oneleader', *sys.argv[2:]]; "
@@ -76,13 +79,14 @@ def _serves_http(config: Path) -> bool:
 def get_cached_package(protocol: Protocol) -> Path:
     """Return the cache directory that holds the protocol's package.
 
-    The package is generated and proved on first use, and again whenever its contents would change.
+    The package is generated and proved on first use, and again whenever its contents would change. It is not
+    evicted while this process, or the node that replaces it, is running.
     """
     with exit_on_error("the cache"):
         cache = writable_cache() / "nodes"
         cache.mkdir(exist_ok=True)
         directory = cache / f"{protocol.name}-{_hash_package(protocol)}"
-        if directory.is_dir():
+        if _pin_package(directory):
             return directory
         print(f"oneleader: generating and verifying the node for {protocol.name} (first run only)", file=sys.stderr)
         staging = Path(tempfile.mkdtemp(prefix=".new-", dir=cache))
@@ -95,7 +99,37 @@ def get_cached_package(protocol: Protocol) -> Path:
                 staging.rename(directory)
         finally:
             shutil.rmtree(staging, ignore_errors=True)
+        _pin_package(directory)
+        _evict_packages(cache)
     return directory
+
+
+def _pin_package(directory: Path) -> bool:
+    """Take a shared lock on a package that lasts across `exec`, and return whether the package exists.
+
+    A node imports some of its modules only when it first needs them."""
+    try:
+        descriptor = os.open(directory, os.O_RDONLY)
+    except FileNotFoundError:
+        return False
+    os.set_inheritable(descriptor, True)
+    with suppress(OSError):  # If the file system has no locks, eviction cannot take one either.
+        fcntl.flock(descriptor, fcntl.LOCK_SH)
+        os.utime(directory)
+    return directory.is_dir()
+
+
+def _evict_packages(cache: Path) -> None:
+    """Delete the least recently started packages, except those of running nodes."""
+    for directory in list_oldest(cache.iterdir(), keep=MAX_CACHED_PACKAGES):
+        with suppress(OSError):
+            descriptor = os.open(directory, os.O_RDONLY)
+            try:
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                # Rename it first, so that an interruption cannot leave a partial package under a valid name.
+                shutil.rmtree(directory.rename(cache / f".old-{directory.name}"))
+            finally:
+                os.close(descriptor)
 
 
 def _hash_package(protocol: Protocol) -> str:

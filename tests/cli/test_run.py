@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from click.exceptions import Exit
 
+from oneleader import api
 from oneleader.api.generating import GeneratedPackage
 from oneleader.cli import run_node as command
 from oneleader.cli.options.nodes import RunOptions
@@ -40,6 +41,19 @@ def test_run_caches_generated_node_and_passes_command(tmp_path: Path, monkeypatc
     monkeypatch.setattr(command, "vendor_runtime", lambda *_: [Module("runtime/node.py", "mended = True\n")])
     command.run_node(RunOptions(Path("node.toml"), ("./work",)))
     assert made == ["elector"] * 2
+
+
+def test_run_evicts_oldest_nodes_unless_they_are_running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    monkeypatch.setattr(command, "emit", lambda *_: GeneratedPackage({"__init__.py": ""}, "", "", 0.0))
+    monkeypatch.setattr(command, "MAX_CACHED_PACKAGES", 2)
+    running = command.get_cached_package(api.load("raft"))
+    old, recent = tmp_path / "nodes" / "old", tmp_path / "nodes" / "recent"
+    for seconds, directory in enumerate((running, old, recent)):
+        (directory / "elector").mkdir(parents=True, exist_ok=True)
+        os.utime(directory, (seconds, seconds))
+    new = command.get_cached_package(api.load("prevote"))
+    assert set((tmp_path / "nodes").iterdir()) == {running, recent, new}
 
 
 @pytest.mark.slow

@@ -1,5 +1,6 @@
 """What is kept between runs: it saves time, and nothing depends on it."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -43,3 +44,13 @@ def test_unwritable_cache_falls_back_to_another_directory(tmp_path: Path, monkey
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path / "file"))
     assert writable_cache() != tmp_path / "file"
     assert writable_cache().is_dir()
+
+
+def test_oldest_parser_tables_are_evicted(folder: Path) -> None:
+    others = [folder / f"grammar-{age}.tables" for age in range(parser.MAX_CACHED_TABLES + 1)]
+    for age, path in enumerate(others):
+        path.touch()
+        os.utime(path, (1000 - age, 1000 - age))
+    parser.build_parser()
+    assert [path for path in others if not path.exists()] == others[-2:]
+    assert len(list(folder.iterdir())) == parser.MAX_CACHED_TABLES
