@@ -13,15 +13,10 @@ class _FieldNameCache(dict[type, tuple[str, ...] | None]):
         return names
 
 
-_field_name_cache = _FieldNameCache()
+field_names: Callable[[type], tuple[str, ...] | None] = _FieldNameCache().__getitem__
+"""Return the field names of a dataclass, or None for any other type.
 
-
-def field_names(kind: type) -> tuple[str, ...] | None:
-    """Return the field names of a dataclass, or None for any other type.
-
-    The result is cached because `dataclasses.fields` would dominate the cost of most traversals.
-    """
-    return _field_name_cache[kind]
+Traversals call this for every value, so a cached result is returned without running any Python code."""
 
 
 def with_parts(part: Any, change: Callable[[Any], Any]) -> Any:

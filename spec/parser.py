@@ -10,10 +10,10 @@ from __future__ import annotations
 import hashlib
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -90,15 +90,11 @@ Read = Item | tuple[Diagnostic, ...]
 """A parsed declaration, or its syntax errors."""
 
 
-def parse_items(source: Source, read: Callable[[ItemText, bool], Read] | None = None) -> ParseResult:
+def parse_items(source: Source) -> ParseResult:
     """Parse each declaration separately, collecting syntax errors instead of raising them.
 
     A declaration that fails is parsed again without the offending line, so that one run reports as many errors as
     possible.
-
-    Args:
-        source: The spec to parse.
-        read: A replacement for `read_item` that gives the same results, such as a cached version.
     """
     if len(source.text) > MAXIMUM_LENGTH:
         label = f"expected at most {MAXIMUM_LENGTH:,} characters, not {len(source.text):,}"
@@ -108,9 +104,8 @@ def parse_items(source: Source, read: Callable[[ItemText, bool], Read] | None = 
     problems = list(character_errors)
     missing_block = False
     for item in _split_items(text):
-        result = (read or read_item)(
-            item, len(problems) < MAX_REPAIRED_ERRORS and len(item.text) <= MAX_REPAIR_CHARACTERS
-        )
+        guess = len(problems) < MAX_REPAIRED_ERRORS and len(item.text) <= MAX_REPAIR_CHARACTERS
+        result = _read_item(build_parser(), item, guess)
         if not isinstance(result, tuple):
             items.append((item, result))
             missing_block = False
@@ -134,11 +129,12 @@ def normalize_text(text: str) -> str:
     return re.sub(r"\r+(?=\n|\Z)", "", text)
 
 
-def read_item(item: ItemText, guess: bool) -> Read:
+@lru_cache(maxsize=1024)  # An editor and the prover parse many versions of a spec, which share most declarations.
+def _read_item(parser: Lark, item: ItemText, guess: bool) -> Read:
     """Parse one declaration and return its syntax tree or its errors. If `guess` is true, try to suggest repairs."""
     problems = _check_indentation(item)
     try:
-        tree = build_parser().parse(item.text)
+        tree = parser.parse(item.text)
         problems += check_depth(tree)
         if not problems:
             built: Item = Builder(item.first_line - 1).transform(tree)

@@ -5,10 +5,11 @@ Inlining can be exponential: forty short definitions that each use the previous 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from math import prod
+from typing import get_args
 
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
@@ -53,6 +54,9 @@ class Extent:
     loops: int
 
 
+_NOTHING = Extent(0, 0, 0)
+_COUNTED_TYPES = frozenset(get_args(Expression | Statement))
+
 ExtentTable = Mapping[tuple[type, str], Extent]
 """The extents of definitions, keyed by `(Apply, name)`, and of procedures, keyed by `(Call, name)`."""
 
@@ -60,17 +64,21 @@ ExtentTable = Mapping[tuple[type, str], Extent]
 def measure_extent(whole: object, known: ExtentTable) -> Extent:
     """Measure a part of a protocol, including the definitions and procedures that it calls."""
     parts = levels = loops = 0
-    inner = [known[Apply, whole.definition]] if isinstance(whole, Apply) else []
-    inner += [known[Call, whole.procedure]] if isinstance(whole, Call) else []
-    names = () if isinstance(whole, tuple) else field_names(type(whole)) or ()
-    children: Iterable[object] = whole if isinstance(whole, tuple) else [getattr(whole, name) for name in names]
-    for part in children:
-        if isinstance(part, tuple) or field_names(type(part)):
-            inner.append(measure_extent(part, known))
-    for child in inner:
-        parts, levels, loops = parts + child.parts, max(levels, child.levels), max(loops, child.loops)
-    own = int(isinstance(whole, Expression | Statement))
-    return Extent(own + parts, own + levels, int(isinstance(whole, LOOPS)) + loops)
+    stack = [(whole, 0, 0)]  # a part, and the numbers of levels and of loops around it
+    while stack:
+        part, level, loop = stack.pop()
+        if type(part) in _COUNTED_TYPES:
+            parts, level, loop = parts + 1, level + 1, loop + isinstance(part, LOOPS)
+            callee = _NOTHING
+            if isinstance(part, Apply):
+                callee = known[Apply, part.definition]
+            elif isinstance(part, Call):
+                callee = known[Call, part.procedure]
+            parts += callee.parts
+            levels, loops = max(levels, level + callee.levels), max(loops, loop + callee.loops)
+        children = part if isinstance(part, tuple) else [getattr(part, name) for name in field_names(type(part)) or ()]
+        stack += [(child, level, loop) for child in children if isinstance(child, tuple) or field_names(type(child))]
+    return Extent(parts, levels, loops)
 
 
 def check_size_limits(protocol: Protocol) -> Iterator[Diagnostic]:

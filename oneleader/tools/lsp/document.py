@@ -9,7 +9,7 @@ from functools import cached_property, lru_cache
 
 from oneleader.spec.error_recovery import Draft, recover_draft
 from oneleader.spec.names import Names
-from oneleader.spec.parser import ParseResult, normalize_text, parse_items, read_item
+from oneleader.spec.parser import ParseResult, normalize_text, parse_items
 from oneleader.spec.source import Source, Span
 from oneleader.spec.tokens import Token, list_code_tokens
 from oneleader.spec.typecheck import build_symbol_table
@@ -40,7 +40,7 @@ class Analysis:
 
     @cached_property
     def parsed(self) -> ParseResult:
-        return parse_items(self.source, _read_item)
+        return parse_items(self.source)
 
     @cached_property
     def draft(self) -> Draft:
@@ -129,10 +129,6 @@ def resolve_name(spot: NameUse, reading: Analysis) -> Symbol | None:
         if owners:
             return Symbol(sort, name, owners[0])
     return None
-
-
-_read_item = lru_cache(maxsize=1024)(read_item)
-"""Parsing is cached per declaration, because an edit leaves most of them unchanged."""
 
 
 @lru_cache(maxsize=16)
