@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
+from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
@@ -54,7 +55,6 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
-from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.diagnostics import SpecError
@@ -75,6 +75,9 @@ from oneleader.spec.protocol import (
 )
 from oneleader.spec.show import show_value
 from oneleader.spec.size_limits import check_loop_cost
+
+if TYPE_CHECKING:
+    from oneleader.modelcheck.sharded.search import Distribution
 
 DEFAULT_CHANNEL = 2
 """The default link capacity in messages. It does not apply to a monotonic message set."""

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from functools import partial
 from pathlib import Path
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
@@ -40,8 +40,10 @@ from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
-from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.traces.trace import Trace
+
+if TYPE_CHECKING:
+    from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 
 POR_THRESHOLD_STATES = 500_000
 """The number of states after which to switch to POR. Searching them takes about as long as compiling the POR search."""
@@ -238,6 +240,8 @@ def _compile_search(
 
     def open_search(limits: Limits) -> NativeSearch | ShardedSearch:
         if spread is not None:
+            from oneleader.modelcheck.sharded.search import ShardedSearch  # slow to import, and rarely needed
+
             return ShardedSearch(native, limits, spread, checkpoint_directory)
         return (
             NativeSearch(native, limits)

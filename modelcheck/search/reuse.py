@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -73,4 +74,5 @@ def _digest_code() -> str:
 @cache
 def _list_sources() -> list[Path]:
     roots = (Path(package.__path__[0]) for package in (spec, modelcheck))
-    return sorted(path for root in roots for path in root.rglob("*.*") if path.suffix in SOURCE_SUFFIXES)
+    files = ((directory, name) for root in roots for directory, _, names in os.walk(root) for name in names)
+    return [Path(*file) for file in sorted(files) if file[1].endswith(SOURCE_SUFFIXES)]

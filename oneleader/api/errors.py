@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 from functools import wraps
-from multiprocessing import current_process
 from typing import ParamSpec, TypeVar
 
 from oneleader.spec.diagnostics import SpecError
@@ -65,6 +64,8 @@ def require_positive(argument: str, seconds: float | None) -> None:
 
 def require_child_processes() -> None:
     """Raise OneleaderError if this process is not allowed to start workers."""
+    from multiprocessing import current_process  # slow to import, and `check` does not need it
+
     if current_process().daemon:
         raise OneleaderError(
             "this function starts worker processes, which a worker of multiprocessing.Pool cannot do; "

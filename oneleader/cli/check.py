@@ -45,7 +45,6 @@ from oneleader.modelcheck.search.checks import Options, RemarkCallback
 from oneleader.modelcheck.search.engines import POR_THRESHOLD_STATES, Choice, EngineKind
 from oneleader.modelcheck.search.sampling import Sampling
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
-from oneleader.runtime.durations import DurationError, parse_duration
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 
 REDUCTIONS = {
@@ -159,6 +158,8 @@ def _parse_extra_seconds(text: str | None) -> float:
     """Parse the value of `--for`, and return 0 if the option was not given."""
     if text is None:
         return 0.0
+    from oneleader.runtime.durations import DurationError, parse_duration  # loads part of the runtime
+
     try:
         seconds = parse_duration(text)
     except DurationError as error:

@@ -6,6 +6,7 @@ import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from oneleader.cli.console import fail
 from oneleader.cli.options.checking import CheckOptions
@@ -13,9 +14,9 @@ from oneleader.cli.progress import progress_line
 from oneleader.modelcheck.base.memory import is_in_memory
 from oneleader.modelcheck.base.ray_cluster import LOCAL, ClusterError, connect_to_cluster, is_address, list_machines
 from oneleader.modelcheck.search.engines import EngineKind
-from oneleader.modelcheck.sharded.ray_pool import RayPool
-from oneleader.modelcheck.sharded.search import Distribution
-from oneleader.modelcheck.sharded.worker_pool import LocalPool
+
+if TYPE_CHECKING:
+    from oneleader.modelcheck.sharded.search import Distribution
 
 LOCAL_WORKERS = 2
 MAX_WORKERS = 1000
@@ -57,6 +58,11 @@ def open_distribution(
     if request.disk is None and request.on is None:
         yield None
         return
+    # These modules are slow to import, and most searches run in memory.
+    from oneleader.modelcheck.sharded.ray_pool import RayPool
+    from oneleader.modelcheck.sharded.search import Distribution
+    from oneleader.modelcheck.sharded.worker_pool import LocalPool
+
     if request.sample or request.engine == EngineKind.PYTHON.value:
         option = "--disk" if request.on is None else "--on"
         fail(

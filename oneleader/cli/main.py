@@ -1,60 +1,62 @@
 """The entry point of the `oneleader` command.
 
-Each command has a class of options in `oneleader.cli.options` and a module of the same name in this package. The module
-is imported only when the command runs, which keeps `--help` fast.
+Each command has a class of options in `oneleader.cli.options` and a module of the same name in this package. Both are
+imported only when they are needed, which keeps the start of every command fast.
 """
 
 from __future__ import annotations
 
+import atexit
 import gc
 import sys
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import nullcontext
+from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
-from typing import Any
+from typing import Any, cast
 
 import click
 
 from oneleader import __version__, format_install_command
-from oneleader.cli.options import checking, comparing, fault_injection, fences, nodes, proving, reporting, specs, traces
 from oneleader.cli.options.builder import build_command
 from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
 
-COMMANDS: Mapping[str, type] = {
-    "check": checking.CheckOptions,
-    "prove": proving.ProveOptions,
-    "recheck": proving.RecheckOptions,
-    "bmc": checking.BmcOptions,
-    "mutate": checking.MutateOptions,
-    "diff": comparing.DiffOptions,
-    "refines": proving.RefinesOptions,
-    "upgrade": comparing.UpgradeOptions,
-    "replay": traces.ReplayOptions,
-    "explore": traces.ExploreOptions,
-    "graph": traces.GraphOptions,
-    "report": reporting.ReportOptions,
-    "demo": nodes.DemoOptions,
-    "generate": nodes.GenerateOptions,
-    "bundle": nodes.BundleOptions,
-    "run": nodes.RunOptions,
-    "simulate": nodes.SimulateOptions,
-    "validate-trace": nodes.ValidateTraceOptions,
-    "compare": nodes.CompareOptions,
-    "lease": checking.LeaseOptions,
-    "try": fault_injection.TryOptions,
-    "fence": fences.FenceOptions,
-    "tune": nodes.TuneOptions,
-    "specs": specs.SpecsOptions,
-    "new": specs.NewOptions,
-    "show": specs.ShowOptions,
-    "fmt": specs.FmtOptions,
-    "lsp": specs.LspOptions,
-    "export": specs.ExportOptions,
-    "completion": specs.CompletionOptions,
+COMMANDS: Mapping[str, str] = {
+    "check": "checking.CheckOptions",
+    "prove": "proving.ProveOptions",
+    "recheck": "proving.RecheckOptions",
+    "bmc": "checking.BmcOptions",
+    "mutate": "checking.MutateOptions",
+    "diff": "comparing.DiffOptions",
+    "refines": "proving.RefinesOptions",
+    "upgrade": "comparing.UpgradeOptions",
+    "replay": "traces.ReplayOptions",
+    "explore": "traces.ExploreOptions",
+    "graph": "traces.GraphOptions",
+    "report": "reporting.ReportOptions",
+    "demo": "nodes.DemoOptions",
+    "generate": "nodes.GenerateOptions",
+    "bundle": "nodes.BundleOptions",
+    "run": "nodes.RunOptions",
+    "simulate": "nodes.SimulateOptions",
+    "validate-trace": "nodes.ValidateTraceOptions",
+    "compare": "nodes.CompareOptions",
+    "lease": "checking.LeaseOptions",
+    "try": "fault_injection.TryOptions",
+    "fence": "fences.FenceOptions",
+    "tune": "nodes.TuneOptions",
+    "specs": "specs.SpecsOptions",
+    "new": "specs.NewOptions",
+    "show": "specs.ShowOptions",
+    "fmt": "specs.FmtOptions",
+    "lsp": "specs.LspOptions",
+    "export": "specs.ExportOptions",
+    "completion": "specs.CompletionOptions",
 }
+"""The class of each command's options, relative to `oneleader.cli.options`."""
 
 MODULES = {"try": "try_elector"}
 """The modules of commands whose names are Python keywords."""
@@ -62,7 +64,7 @@ MODULES = {"try": "try_elector"}
 INTERACTIVE_COMMANDS = frozenset({"demo", "explore", "fence", "lsp", "run", "try"})
 """The commands that run until they are stopped or share the terminal with another program, and so show no timer."""
 
-GC_THRESHOLD_OBJECTS = 50_000
+GC_THRESHOLD_OBJECTS = 200_000
 """The allocations between garbage collections. With Python's default, they take an eighth of the time of a proof."""
 
 
@@ -96,6 +98,25 @@ SECTIONS = {
 """The commands by task, in the order of `--help` and of the reference."""
 
 
+@cache
+def _load_command(name: str) -> click.Command:
+    module, _, options = COMMANDS[name].partition(".")
+    return build_command(name, getattr(import_module(f"oneleader.cli.options.{module}"), options), _make_runner(name))
+
+
+class _LazyCommands(Mapping[str, click.Command]):
+    """The commands by name. Each is built when it is first looked up."""
+
+    def __getitem__(self, name: str) -> click.Command:
+        return _load_command(name)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(COMMANDS)
+
+    def __len__(self) -> int:
+        return len(COMMANDS)
+
+
 class _SectionedGroup(click.Group):
     """A group whose help lists its commands by task."""
 
@@ -111,7 +132,7 @@ class _SectionedGroup(click.Group):
 
 app = _SectionedGroup(
     name="oneleader",
-    commands={name: build_command(name, options, _make_runner(name)) for name, options in COMMANDS.items()},
+    commands=cast("dict[str, click.Command]", _LazyCommands()),
     help="""A model checker, prover and code generator for leader election.
 
     Exit status: 0 holds within bounds or proved, 1 violated, 2 bad input, 3 unknown, 130 interrupted.""",
@@ -132,6 +153,7 @@ def main() -> None:
         sys.stdout.reconfigure(errors="replace")
     filter_standard_streams()
     gc.set_threshold(GC_THRESHOLD_OBJECTS)
+    atexit.register(gc.freeze)  # Otherwise Python collects all objects at exit, which takes up to a tenth of a command.
     try:
         sys.exit(app.main(standalone_mode=False))
     except (click.Abort, KeyboardInterrupt):
