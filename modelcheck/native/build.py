@@ -25,7 +25,16 @@ from oneleader.spec.cache import writable_cache
 OPTIMISED, QUICKLY_COMPILED, UNOPTIMISED = "-O3", "-O1", "-O0"
 """Optimization levels. A lower level compares as less."""
 MAX_LEVEL = OPTIMISED
-FLAGS = ("-std=gnu11", "-fPIC", "-shared", "-fvisibility=hidden", "-fno-strict-aliasing", "-w", "-pthread")
+FLAGS = (
+    "-std=gnu11",
+    "-fPIC",
+    "-shared",
+    "-fvisibility=hidden",
+    "-fno-strict-aliasing",
+    "-w",
+    "-pthread",
+    "-fno-asynchronous-unwind-tables",
+)
 
 _hardest = ContextVar("_hardest", default=OPTIMISED)
 

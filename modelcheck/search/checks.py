@@ -439,8 +439,14 @@ def _precompile(outcome: Outcome, following: Model | None, options: Options, mod
     precompile_liveness(model, options.choice.reductions, expect_long_search=outcome.steps >= LONG_SEARCH_STEPS)
     is_plain_search = options.spread is None and options.choice.fingerprints is None
     if following is not None and not following.for_proofs and is_plain_search:
-        expected_steps = outcome.steps * GROWTH_PER_PROCESS ** (sum(following.sizes) - sum(model.sizes))
+        expected_steps = outcome.steps * GROWTH_PER_PROCESS ** _estimate_growth(model, following)
         precompile_search(following, options.choice, expect_long_search=expected_steps >= LONG_SEARCH_STEPS)
+
+
+def _estimate_growth(model: Model, following: Model) -> int:
+    """Count the added processes of the following model. Checks usually offset one by lowering a bound."""
+    lowers_bound = any(limit < model.caps.declared.get(name, 0) for name, limit in following.caps.declared.items())
+    return sum(following.sizes) - sum(model.sizes) - lowers_bound
 
 
 def _run_cached_search(key: object, run_search: Callable[[], SearchResult]) -> SearchResult:
