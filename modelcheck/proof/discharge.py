@@ -18,6 +18,7 @@ from functools import cached_property
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
+from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.encode.obligations import (
     AT_TOKEN_SUFFIX,
     CORE_NAME_PREFIX,
@@ -27,7 +28,6 @@ from oneleader.modelcheck.proof.encode.obligations import (
     Uses,
     build_invariant,
     build_obligations,
-    only_denies_quorums,
     render_obligation,
 )
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations

@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.encode.claims import (
 )
 from oneleader.modelcheck.proof.encode.instantiation import collect_ground_numbers, instantiate_numbers
 from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms
-from oneleader.modelcheck.proof.encode.obligations import render_assertion, render_function_declaration
+from oneleader.modelcheck.proof.encode.obligations import render_function_declaration
 from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, unfold_step_and_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, render_preamble
@@ -67,7 +67,7 @@ def asked_of_z3(setting: Setting, parts: list[Term]) -> str:
     printer = Printer(setting)
     solver = z3.Solver()
     solver.set("timeout", 500)
-    solver.from_string("\n".join([*lines, *(render_assertion(printer, part) for part in parts)]))
+    solver.from_string("\n".join([*lines, *(printer.render_assertion(part) for part in parts)]))
     return str(solver.check())
 
 

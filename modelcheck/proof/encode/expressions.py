@@ -111,7 +111,7 @@ class Scope:
     after: View | None = None
 
     def bind(self, local: Local, value: Symbolic) -> Scope:
-        return replace(self, locals={**self.locals, local.identity: value})
+        return Scope(self.setting, self.view, self.me, {**self.locals, local.identity: value}, self.own, self.after)
 
 
 def encode_condition(expression: Expression, scope: Scope) -> Term:

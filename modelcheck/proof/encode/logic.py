@@ -110,8 +110,9 @@ def _join(operator: str, parts: Iterable[Term], unit: Term, zero: Term) -> Term:
                 return zero
             if operand is not unit:
                 operands[operand] = None
-    if any(operand.operator == "not" and operand.arguments[0] in operands for operand in operands):
-        return zero
+    for operand in operands:
+        if operand.operator == "not" and operand.arguments[0] in operands:
+            return zero
     if not operands:
         return unit
     return next(iter(operands)) if len(operands) == 1 else _intern(operator, tuple(operands), BOOL)

@@ -12,10 +12,13 @@ Each goal is negated, so that a solver proves it by answering `unsat`.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import product
 from math import prod
+from typing import NamedTuple
 
+from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation
 from oneleader.modelcheck.proof.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.encode.claims import (
     MINORITY_CANNOT_ELECT,
@@ -64,6 +67,8 @@ from oneleader.spec.types import SetType
 
 IMPLIED_PREFIX = "implied-"
 """The name prefix of the obligations that the invariant implies a property."""
+CACHED_FORMULAS = 1024
+"""The size of each cache of results about a formula. Most formulas occur in many queries."""
 
 
 @dataclass(frozen=True)
@@ -126,6 +131,30 @@ def _make_goals(claims: tuple[Claim, ...], view: View) -> tuple[Goal, ...]:
     return tuple(Goal(claim.name, claim.text, claim.holds(view)) for claim in claims)
 
 
+class _EncodedClaim:
+    """A claim's formulas before and after each step. Steps that change the same symbols of it share one formula."""
+
+    def __init__(self, setting: Setting, claim: Claim) -> None:
+        self._setting, self._claim = setting, claim
+        self._reads: set[str] = set()
+        self._goals: dict[frozenset[str], Goal | None] = {frozenset(): None}
+        before = base_view(setting)
+
+        def read(symbol: str, arguments: tuple[Term, ...]) -> Term:
+            self._reads.add(symbol)
+            return before(symbol, arguments)
+
+        self.hypothesis = Goal(claim.name, claim.text, claim.holds(read))
+
+    def encode_after(self, unit: Unit) -> Goal | None:
+        """Return the goal that the claim holds after a step, or None if the step cannot affect it."""
+        changed = frozenset(self._reads.intersection(unit.changes))
+        if changed not in self._goals:
+            formula = self._claim.holds(unit.after_named(self._setting))
+            self._goals[changed] = replace(self.hypothesis, formula=formula) if _mentions_post_state(formula) else None
+        return self._goals[changed]
+
+
 def build_obligations(setting: Setting, invariant: Invariant) -> tuple[Obligation, ...]:
     """Build all obligations for `invariant` and the properties. Raises UnprovableError."""
     return tuple(_iter_obligations(setting, invariant))
@@ -145,18 +174,12 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
         initial_goals,
         _declare_founders(setting),
     )
-    hypotheses = _make_goals(invariant.claims, before)
+    encoded = [_EncodedClaim(setting, claim) for claim in invariant.claims]
+    hypotheses = tuple(claim.hypothesis for claim in encoded)
     steps = encode_steps(setting, before)
     for number, unit in enumerate(steps, start=1):
-        after = unit.after_named(setting)
         no_failure = Goal(FAILURE, STANDARD_TEXTS[FAILURE], negation(unit.fails))
-        changed = [
-            Goal(claim.name, claim.text, claim.holds(after))
-            for claim, hypothesis in zip(invariant.claims, hypotheses, strict=True)
-        ]
-        affected = tuple(
-            g for g, hypothesis in zip(changed, hypotheses, strict=True) if _mentions_post_state(g.formula)
-        )
+        affected = [goal for claim in encoded if (goal := claim.encode_after(unit)) is not None]
         goals = (*((no_failure,) if no_failure.formula is not TRUE else ()), *affected)
         title = f"the invariant is preserved by: {unit.name}"
         if goals:
@@ -241,13 +264,13 @@ def render_obligation(
         setting: The setting of the obligation.
         obligation: The obligation to render.
         uses: The hypotheses to assert for each goal. A goal without an entry gets all of them.
-        cache: Holds the text of the declarations and hypotheses that obligations share.
+        cache: Holds the text of the declarations and formulas that the obligations of one setting share.
         only: If given, the names of the goals to include.
         cores: Whether to request an unsat core after each query.
     """
     cache = {} if cache is None else cache
     goals = [goal for goal in obligation.goals if only is None or goal.name in only]
-    printer = Printer(setting)
+    printer = Printer(setting, cache)
     option = "(set-option :produce-unsat-cores true)\n" if cores else ""
     parts = [f"; {obligation.title}\n{option}(set-logic ALL)\n", render_declarations(setting, obligation, cache)]
     for name, arguments, result in obligation.functions:
@@ -259,21 +282,14 @@ def render_obligation(
     if needed:
         parts.append("\n; the invariant in the pre-state: the clauses that are needed here\n")
     parts += [
-        _define_hypothesis(printer, hypothesis, cache)
-        for hypothesis in obligation.hypotheses
-        if hypothesis.name in needed
+        _define_hypothesis(printer, hypothesis) for hypothesis in obligation.hypotheses if hypothesis.name in needed
     ]
     return "".join((*parts, *(text for text, _ in sections)))
 
 
-def _define_hypothesis(printer: Printer, hypothesis: Goal, cache: dict[object, str]) -> str:
-    key = ("hypothesis", hypothesis.name)
-    if key not in cache:
-        definition = format_sexpr(
-            ["define-fun", BEFORE + hypothesis.name, [], BOOL, printer.expression(hypothesis.formula)]
-        )
-        cache[key] = f"\n{format_comment(f'{hypothesis.name}: {hypothesis.text}')}{definition}\n"
-    return cache[key]
+def _define_hypothesis(printer: Printer, hypothesis: Goal) -> str:
+    definition = printer.render_definition(BEFORE + hypothesis.name, (), BOOL, hypothesis.formula)
+    return f"\n{format_comment(f'{hypothesis.name}: {hypothesis.text}')}{definition}\n"
 
 
 def _render_goal_query(
@@ -295,20 +311,16 @@ def _render_goal_query(
         for name, terms in instantiations:
             if uses is not None and name not in uses:
                 continue
-            formula = hypothesis.formula if terms is None else _instantiate(hypothesis.formula, terms)
+            formula = hypothesis.formula if terms is None else _instantiate(hypothesis.formula, tuple(terms))
             if terms is None:
                 names.append(hypothesis.name)
                 assertion: Text = BEFORE + hypothesis.name
-            elif formula is TRUE:
-                continue
-            else:
+                named = ["!", assertion, ":named", CORE_NAME_PREFIX + name] if cores else assertion
+                lines.append(format_sexpr(["assert", named]) + "\n")
+            elif formula is not TRUE:
                 lines.append(f"; {hypothesis.name}, instantiated for the processes and numbers of this goal\n")
-                assertion = printer.expression(formula)
-            lines.append(
-                format_sexpr(["assert", ["!", assertion, ":named", CORE_NAME_PREFIX + name] if cores else assertion])
-                + "\n"
-            )
-    lines.append(format_sexpr(["assert", printer.expression(negated.formula)]) + "\n(check-sat)\n")
+                lines.append(printer.render_assertion(formula, CORE_NAME_PREFIX + name if cores else ""))
+    lines.append(printer.render_assertion(negated.formula) + "(check-sat)\n")
     lines.append("(get-unsat-core)\n(pop 1)\n" if cores else "(pop 1)\n")
     return "".join(lines), names
 
@@ -329,6 +341,7 @@ class NegatedGoals:
     formula: Term
 
 
+@lru_cache(maxsize=CACHED_FORMULAS)
 def negate_goals(goals: tuple[Goal, ...]) -> NegatedGoals:
     """Negate the conjunction of `goals`, Skolemizing each goal's outer universal quantifier."""
     constants: list[Term] = []
@@ -344,17 +357,17 @@ def negate_goals(goals: tuple[Goal, ...]) -> NegatedGoals:
     return NegatedGoals(tuple(constants), disjunction(parts))
 
 
-def render_combined_query(setting: Setting, obligation: Obligation) -> str:
+def render_combined_query(setting: Setting, obligation: Obligation, cache: dict[object, str] | None = None) -> str:
     """Render all hypotheses and the negated goals. A model of the result is a counterexample to induction."""
     negated = negate_goals(obligation.goals)
-    printer = Printer(setting)
+    printer = Printer(setting, cache)
     parts = [f"; {obligation.title}\n(set-logic ALL)\n", render_declarations(setting, obligation, {})]
     parts += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in negated.constants]
     parts += [render_function_declaration(setting, *function) for function in obligation.functions]
     if obligation.unit is not None:
         parts.append(render_step(setting, printer, obligation.unit))
-    parts += [render_assertion(printer, hypothesis.formula) for hypothesis in obligation.hypotheses]
-    return "".join((*parts, render_assertion(printer, negated.formula)))
+    parts += [printer.render_assertion(hypothesis.formula) for hypothesis in obligation.hypotheses]
+    return "".join((*parts, printer.render_assertion(negated.formula)))
 
 
 MAX_INSTANCE_TERMS = 100_000
@@ -375,7 +388,7 @@ def _choose_instantiations(
     If the fencing token is a literal, no other term mentions that number, so the hypothesis is also instantiated there,
     under a separate name. A goal that needs few hypotheses can request the whole one with `EVERYWHERE_SUFFIX`.
     """
-    if not setting.any_number or not _has_quorum_alternation(hypothesis.formula):
+    if not setting.any_number or not has_quorum_alternation(hypothesis.formula):
         yield hypothesis.name, None
         return
     bound = hypothesis.formula.arguments[:-1]
@@ -387,10 +400,7 @@ def _choose_instantiations(
     for symbol in setting.symbols.values():
         if symbol.result == NUMBER and len(symbol.arguments) == 1:
             numbers += [apply(symbol.name, NUMBER, process) for process in ranges.get(symbol.arguments[0], [])]
-    if (
-        prod(len(ranges.get(v.sort, [])) for v in bound) * sum(1 for _ in subterms(hypothesis.formula))
-        > MAX_INSTANCE_TERMS
-    ):
+    if prod(len(ranges.get(v.sort, [])) for v in bound) * _summarize(hypothesis.formula).size > MAX_INSTANCE_TERMS:
         yield hypothesis.name, None
         return
     yield hypothesis.name, list(product(*(ranges.get(v.sort, []) for v in bound)))
@@ -401,7 +411,8 @@ def _choose_instantiations(
         yield hypothesis.name + AT_TOKEN_SUFFIX, [chosen for chosen in choices if token in chosen]
 
 
-def _instantiate(formula: Term, choices: Choices) -> Term:
+@lru_cache(maxsize=CACHED_FORMULAS)
+def _instantiate(formula: Term, choices: tuple[tuple[Term, ...], ...]) -> Term:
     """Return the conjunction of the instances of a universal formula."""
     *bound, body = formula.arguments
     return conjunction(substitute(body, dict(zip(bound, chosen, strict=True))) for chosen in choices)
@@ -416,40 +427,15 @@ def _literal_token(setting: Setting) -> Term | None:
     return literal(value) if isinstance(value, int) else None
 
 
-def _has_quorum_alternation(formula: Term) -> bool:
-    return formula.operator == "forall" and any(
-        part.operator == "exists" and _is_about_quorums(part) for part in subterms(formula)
-    )
+class _Summary(NamedTuple):
+    size: int
+    largest_literal: int
+    kinds_with_ballots: tuple[str, ...]
 
 
-def only_denies_quorums(formula: Term) -> bool:
-    """Return whether a formula quantifies over quorums but never asserts that one exists.
-
-    Such a formula leads from quorums to processes but not back, so it creates no cycle of sorts.
-    """
-    return _has_quorum_alternation(formula) and not _claims_a_quorum(formula, True)
-
-
-def _claims_a_quorum(part: Term, positive: bool) -> bool:
-    match part.operator:
-        case "not":
-            return _claims_a_quorum(part.arguments[0], not positive)
-        case "=>":
-            condition, consequence = part.arguments
-            return _claims_a_quorum(condition, not positive) or _claims_a_quorum(consequence, positive)
-        case "and" | "or":
-            return any(_claims_a_quorum(term, positive) for term in part.arguments)
-        case "forall" | "exists":
-            is_existential = (part.operator == "exists") == positive and _is_about_quorums(part)
-            return is_existential or _claims_a_quorum(part.arguments[-1], positive)
-        case _:  # Both polarities apply, for example on either side of an equation.
-            return any(_is_about_quorums(term) for term in subterms(part))
-
-
-def _is_about_quorums(part: Term) -> bool:
-    return part.operator in ("forall", "exists") and any(
-        term.sort.startswith("quorum/") for term in part.arguments[:-1]
-    )
+@lru_cache(maxsize=CACHED_FORMULAS)
+def _summarize(formula: Term) -> _Summary:
+    return _Summary(sum(1 for _ in subterms(formula)), largest_literal([formula]), kinds_with_ballots([formula]))
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
@@ -457,8 +443,9 @@ def render_declarations(setting: Setting, obligation: Obligation, cache: dict[ob
     unit = obligation.unit
     if unit is not None:
         terms += [unit.enabled, unit.fails, *(changed.body for changed in unit.changes.values())]
-    literals = largest_literal(terms) if setting.any_number else 0
-    kinds = kinds_with_ballots(terms)
+    summaries = [_summarize(term) for term in terms]
+    literals = max((summary.largest_literal for summary in summaries), default=0) if setting.any_number else 0
+    kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
     key = ("declarations", literals, kinds)
     if key not in cache:
         cache[key] = render_preamble(setting, literals, kinds)
@@ -475,15 +462,8 @@ def render_step(setting: Setting, printer: Printer, unit: Unit) -> str:
     lines = [f"\n; the step: {unit.name}"]
     lines += [f"(declare-const {c.name} {format_sort(setting, c.sort)})" for c in unit.constants]
     lines += [render_function_declaration(setting, *function).rstrip() for function in unit.functions]
-    lines.append(render_assertion(printer, unit.enabled).rstrip())
+    lines.append(printer.render_assertion(unit.enabled).rstrip())
     for name, changed in unit.changes.items():
-        names = {p: f"?x{index}" for index, p in enumerate(changed.parameters, start=1)}
-        parameters: list[Text] = [[parameter_name, format_sort(setting, p.sort)] for p, parameter_name in names.items()]
-        result = format_sort(setting, setting.symbols[name].result)
-        body = printer.expression(changed.body, names)
-        lines.append(format_sexpr(["define-fun", POST_STATE_PREFIX + name, parameters, result, body]))
+        sort = setting.symbols[name].result
+        lines.append(printer.render_definition(POST_STATE_PREFIX + name, changed.parameters, sort, changed.body))
     return "\n".join(lines) + "\n"
-
-
-def render_assertion(printer: Printer, formula: Term) -> str:
-    return format_sexpr(["assert", printer.expression(formula)]) + "\n"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from itertools import count
 from typing import TYPE_CHECKING, assert_never
 
@@ -36,7 +36,7 @@ from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import Constant, Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
+from oneleader.spec.protocol import Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.types import (
     BoolType,
@@ -215,13 +215,8 @@ class Setting:
     @cached_property
     def enumerations(self) -> dict[str, tuple[Term, ...]]:
         """The values of each enum type, by sort."""
-        enum_types = {part for part in walk_nodes(self.protocol) if isinstance(part, EnumType)}
-        enum_types |= {
-            p.type for p in walk_nodes(self.protocol) if isinstance(p, Constant) and isinstance(p.type, EnumType)
-        }
-        return {
-            enum_sort(of): tuple(literal(value, of) for value in of.values) for of in sorted(enum_types, key=enum_sort)
-        }
+        enum_types = _list_enum_types(self.protocol)
+        return {enum_sort(of): tuple(literal(value, of) for value in of.values) for of in enum_types}
 
     @cached_property
     def messages(self) -> dict[str, Message]:
@@ -434,6 +429,11 @@ class Setting:
 def resize_setting(setting: Setting, kind: str, size: int) -> Setting:
     """Return `setting` with `size` processes of the type `kind`."""
     return replace(setting, sizes=tuple(size if name == kind else number for name, number in setting.size.items()))
+
+
+@lru_cache(maxsize=8)  # A proof makes dozens of settings for the same protocol.
+def _list_enum_types(protocol: Protocol) -> tuple[EnumType, ...]:
+    return tuple(sorted({part for part in walk_nodes(protocol) if isinstance(part, EnumType)}, key=enum_sort))
 
 
 def base_view(setting: Setting) -> View:

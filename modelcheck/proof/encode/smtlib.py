@@ -30,11 +30,31 @@ def format_sort(setting: Setting, sort: str) -> str:
 
 
 class Printer:
-    """Converts the terms of one setting to S-expressions. Numbers are integers or elements of a total order."""
+    """Converts the terms of one setting to S-expressions. Numbers are integers or elements of a total order.
 
-    def __init__(self, setting: Setting) -> None:
+    Printers of the same setting can share a `cache` of the commands that they have rendered."""
+
+    def __init__(self, setting: Setting, cache: dict[object, str] | None = None) -> None:
         self.setting = setting
         self.abstract = setting.any_number
+        self._cache = {} if cache is None else cache
+
+    def render_assertion(self, formula: Term, label: str = "") -> str:
+        """Return a line that asserts a formula. A `label` names it in unsat cores."""
+        key = ("assert", formula, label)
+        if key not in self._cache:
+            text = self.expression(formula)
+            self._cache[key] = format_sexpr(["assert", ["!", text, ":named", label] if label else text]) + "\n"
+        return self._cache[key]
+
+    def render_definition(self, name: str, parameters: tuple[Term, ...], sort: str, body: Term) -> str:
+        key = ("define-fun", name, parameters, sort, body)
+        if key not in self._cache:
+            names = {parameter: f"?x{index}" for index, parameter in enumerate(parameters, start=1)}
+            binders: list[Text] = [[text, format_sort(self.setting, bound.sort)] for bound, text in names.items()]
+            head: list[Text] = ["define-fun", name, binders, format_sort(self.setting, sort)]
+            self._cache[key] = format_sexpr([*head, self.expression(body, names)])
+        return self._cache[key]
 
     def expression(self, term: Term, parameters: Mapping[Term, str] | None = None) -> Text:
         """Convert `term` to an S-expression. `parameters` gives the names of variables that are already bound."""
@@ -134,9 +154,13 @@ def share_subexpressions(formula: Text) -> Text:
 def _measure(text: Text, known: dict[int, int]) -> int:
     if isinstance(text, str):
         return len(text) + 1
-    if id(text) not in known:
-        known[id(text)] = sum(_measure(child, known) for child in text) + 2
-    return known[id(text)]
+    length = known.get(id(text))
+    if length is None:
+        length = 2
+        for child in text:
+            length += len(child) + 1 if isinstance(child, str) else _measure(child, known)
+        known[id(text)] = length
+    return length
 
 
 def _iter_lists(text: Text, seen: set[int] | None = None) -> Iterator[list[Text]]:
@@ -158,7 +182,8 @@ def format_sexpr(text: Text, indent: int = 0) -> str:
             return part
         result = flats.get(id(part))
         if result is None:
-            result = flats[id(part)] = f"({' '.join([flatten(child) for child in part])})"
+            words = [child if isinstance(child, str) else flatten(child) for child in part]
+            result = flats[id(part)] = f"({' '.join(words)})"
         return result
 
     def wrap(part: Text, indent: int) -> str:
