@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import lru_cache
 
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
@@ -31,27 +32,39 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
         return False
     # The property was selected for this model, so the model's faults are those under which it is stated.
     properties = tuple(replace(other, without=frozenset()) for other in model.protocol.properties)
-    setting = Setting(replace(model.protocol, properties=properties), model.sizes, model.network, model.faults)
+    setting = _share_setting(replace(model.protocol, properties=properties), model.sizes, model.network, model.faults)
     if setting.crashes and not any(list_crashable_groups(model, claim)):
         return False  # nodes would have to restart first, and the state after that may be beyond the bounds
     selected = [other for other in properties if model.only is None or other.name in model.only]
-    verified = [other.name for other in selected if other.kind in IN_EVERY_STATE]
+    verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
         return bool(prove_goal(lambda _: (setting, invariant), claim.name, model.sizes, QUERY_SECONDS))
 
     try:
-        known = (
-            *build_invariant(setting, verified).claims,
-            *(_encode_bounds(setting, model) if assumes_bounds else ()),
-        )
+        known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))
         if is_proved(known):
             return True
-        quantified = replace(setting, quantified=True)
-        lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False)
-        return bool(lemmas) and is_proved((*known, *(to_claim(setting, lemma) for lemma in lemmas)))
+        lemmas = _encode_lemmas(setting, verified)
+        return bool(lemmas) and is_proved((*known, *lemmas))
     except (UnprovableError, MissingSolverError):
         return False
+
+
+# A model usually has several `recovers` properties, and they need the same encoding and the same lemmas.
+_share_setting = lru_cache(maxsize=1)(Setting)
+
+
+@lru_cache(maxsize=1)
+def _encode_verified(setting: Setting, verified: tuple[str, ...]) -> tuple[Claim, ...]:
+    return build_invariant(setting, verified).claims
+
+
+@lru_cache(maxsize=1)
+def _encode_lemmas(setting: Setting, verified: tuple[str, ...]) -> tuple[Claim, ...]:
+    quantified = replace(setting, quantified=True)
+    lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False)
+    return tuple(to_claim(setting, lemma) for lemma in lemmas)
 
 
 def _encode_bounds(setting: Setting, model: Model) -> Iterator[Claim]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, list_sides
+from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Schedule, Strategy
-from oneleader.modelcheck.proof.recovery.synthesis import is_proved, synthesize
+from oneleader.modelcheck.proof.recovery.synthesis import synthesize
+from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 
 Instantiate = Callable[[int | None], tuple[Setting, Sequence[Claim]]]
 """Returns the setting and the invariant for a cluster size."""
@@ -35,7 +37,7 @@ def prove_goal(instantiate: Instantiate, goal: str, sizes: Sequence[int | None],
             setting, invariant = instantiate(None)
             (side,) = list_sides(setting, goal)
             strategy = Strategy(proofs[TEMPLATE_SIZE].strategies[0].schedules)
-            if is_proved(RecoveryObligation(setting, invariant, goal, side), strategy, seconds):
+            if z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds)[0] == UNSAT:
                 proofs[None] = RecoveryProof(goal, None, (strategy,))
     return [proofs[size] for size in sizes if size in proofs]
 
@@ -63,7 +65,9 @@ def write_queries(setting: Setting, invariant: Sequence[Claim], proof: RecoveryP
     if len(sides) != len(proof.strategies):
         raise UnprovableError(f"{len(proof.strategies)} strategies for {len(sides)} groups of survivors")
     for number, (side, strategy) in enumerate(zip(sides, proof.strategies, strict=True), start=1):
-        yield (
-            f"{proof.goal}-{number}",
-            RecoveryObligation(setting, invariant, proof.goal, side).write(strategy),
-        )
+        yield f"{proof.goal}-{number}", _write_query(setting, tuple(invariant), proof.goal, side, strategy)
+
+
+@lru_cache(maxsize=32)  # A certificate repeats the queries for any number of nodes, which are slow to write.
+def _write_query(setting: Setting, invariant: tuple[Claim, ...], goal: str, side: Side, strategy: Strategy) -> str:
+    return RecoveryObligation(setting, invariant, goal, side).write(strategy)

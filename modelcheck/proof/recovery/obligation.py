@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from itertools import combinations
 from weakref import WeakKeyDictionary
 
@@ -107,7 +108,7 @@ class RecoveryObligation:
         self.claim = find_claim(setting, goal)
         self._kind = setting.protocol.kinds[0]
         self._processes = setting.processes.get(self._kind.name, ())
-        self.rounds = SymbolicRounds(setting, self._survives)
+        self.rounds = SymbolicRounds(setting, self._survives) if side is None else _build_fixed_rounds(setting, side)
         if self.claim is not None:
             formula = self._encode_claim(self.claim, self.rounds.before)
             if any(part.name == "led" or part.name.startswith("sent/") for part in subterms(formula)):
@@ -158,7 +159,7 @@ class RecoveryObligation:
 
     def _survives(self, process: Term) -> Term:
         if self.side is not None:
-            return disjunction(equal(process, self._processes[index]) for index in self.side)
+            return self.rounds.survives(process)
         if self.claim is not None and self.claim.quorum_of is None:
             return TRUE
         if self.claim is not None and self.claim.one_is_enough:
@@ -205,6 +206,13 @@ class RecoveryObligation:
             goals = [self._has_leader(view, is_new=True) for view in views]
         accepts_old_leader = truth(self.goal == CAN_ELECT_OR_HAS_LEADER)
         return disjunction((*goals, conjunction((accepts_old_leader, self._has_leader(views[0], is_new=False)))))
+
+
+@lru_cache(maxsize=8)
+def _build_fixed_rounds(setting: Setting, side: tuple[int, ...]) -> SymbolicRounds:
+    """Return the same rounds for all goals with these survivors, because their schedules have common prefixes."""
+    survivors = [setting.processes[setting.protocol.kinds[0].name][index] for index in side]
+    return SymbolicRounds(setting, lambda process: disjunction(equal(process, survivor) for survivor in survivors))
 
 
 _clauses_by_claim: WeakKeyDictionary[Claim, tuple[Term, ...]] = WeakKeyDictionary()
