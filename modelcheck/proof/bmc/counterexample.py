@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.encode.obligations import Invariant, Obligation,
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.encode.units import Unit
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, State, Step, Successor
-from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
+from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import OnAction, OnInput, OnTimeout, ProcessKind
 from oneleader.spec.types import (
@@ -81,6 +81,7 @@ class _ModelReader:
         self.context = model.ctx
         self.declared = {declaration.name(): declaration for declaration in model.decls()}
         self.initial = state_to_cells(setting, _initial_state(setting))
+        self._expressions: dict[tuple[Raw, str], z3.ExprRef] = {}
 
     def raw(self, value: z3.ExprRef) -> Raw:
         if self.z3.is_int_value(value):
@@ -94,6 +95,11 @@ class _ModelReader:
 
     def expression(self, raw: Raw, sort: str, of: z3.SortRef) -> z3.ExprRef:
         """Convert a raw value to a Z3 expression."""
+        if (raw, sort) not in self._expressions:
+            self._expressions[raw, sort] = self._build_expression(raw, sort, of)
+        return self._expressions[raw, sort]
+
+    def _build_expression(self, raw: Raw, sort: str, of: z3.SortRef) -> z3.ExprRef:
         if sort == BOOL:
             return self.z3.BoolVal(bool(raw), self.context)
         if sort in NUMERIC:
@@ -322,7 +328,7 @@ def _minimize_step_counterexample(
     judge: ClaimEvaluator, state: State, step: Step, name: str, properties: Sequence[Claim]
 ) -> Counterexample:
     def take_step(before: State, step: Step) -> Successor | None:
-        return next((s for s in attempt_all_steps(judge.model, before) if s.step == step), None)
+        return next((offer.taken() for offer in iter_candidate_steps(judge.model, before) if offer.step == step), None)
 
     def breaks(before: State, step: Step) -> bool:
         after = take_step(before, step)

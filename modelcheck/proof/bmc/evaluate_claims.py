@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.bmc.unroll import iter_relation_entries
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.concrete_states import Raw, evaluate_ground_term, state_to_cells
 from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, Entry, Grounder, cell_name
-from oneleader.modelcheck.proof.encode.logic import Term, conjunction, disjunction, equal, rebuild
+from oneleader.modelcheck.proof.encode.logic import Term, conjunction, disjunction, equal, rebuild, subterms
 from oneleader.modelcheck.proof.encode.obligations import Invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.semantics.model import Name, State, Successor
@@ -34,7 +34,9 @@ class ClaimEvaluator:
         self.model = setting.model
         self.claims = invariant.claims
         self.speller = Grounder(setting)
-        self._formulas: dict[str, Term] = {}
+        self._formulas: dict[str, tuple[Term, tuple[str, ...]]] = {}
+        """Each claim's ground formula, and the names of the cells and relations in it."""
+        self._results: dict[object, bool] = {}
         self._encode_state = lru_cache(maxsize=2)(partial(_encode_state, setting, self.speller))
 
     @cached_property
@@ -83,10 +85,21 @@ class ClaimEvaluator:
         return Violation(name, claim.text, (f"`{claim.text}` is false",))
 
     def _formula_holds(self, claim: Claim, state: State) -> bool:
+        """Evaluate a claim's formula, unless its value is known from a state that agrees on all that it reads."""
         if claim.name not in self._formulas:
-            self._formulas[claim.name] = self.speller.ground(claim.holds(base_view(self.setting)))
+            formula = self.speller.ground(claim.holds(base_view(self.setting)))
+            names = tuple({part.name for part in subterms(formula) if part.operator == "apply"})
+            self._formulas[claim.name] = formula, names
+        formula, names = self._formulas[claim.name]
         entries, cells = self._encode_state(state)
-        formula = self.speller.without_quantifiers(self._formulas[claim.name], entries)
+        key = formula, state.links, *(tuple(entries[name]) if name in entries else cells.get(name) for name in names)
+        if key not in self._results:
+            self._results[key] = self._evaluate(formula, state)
+        return self._results[key]
+
+    def _evaluate(self, formula: Term, state: State) -> bool:
+        entries, cells = self._encode_state(state)
+        formula = self.speller.without_quantifiers(formula, entries)
         ends = {(link.sender, link.receiver): len(link.queue) for link in state.links}
 
         def read(name: str, _: str) -> Raw:
