@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.proof.discharge import SizeProof
+from oneleader.modelcheck.proof.discharge import (
+    SizeProof,
+    SolverQueue,
+    build_size_obligations,
+    combine_answers,
+    describe_disjoint_quorums,
+)
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, render_obligation
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool
 
 
 def list_open_obligations(sizes: tuple[SizeProof, ...]) -> list[str]:
@@ -14,10 +22,30 @@ def list_open_obligations(sizes: tuple[SizeProof, ...]) -> list[str]:
 
 def only_implications_fail(sizes: tuple[SizeProof, ...]) -> bool:
     """Return whether the clauses are inductive, so that at most their implication of some properties is unproved."""
-    return all(
-        item.startswith(IMPLIED_PREFIX) and item != IMPLIED_PREFIX + MINORITY_CANNOT_ELECT
-        for item in list_open_obligations(sizes)
-    ) and not any(item.refused for item in sizes)
+    return all(map(_is_implication, list_open_obligations(sizes))) and not any(item.refused for item in sizes)
+
+
+def _is_implication(obligation: str) -> bool:
+    return obligation.startswith(IMPLIED_PREFIX) and obligation != IMPLIED_PREFIX + MINORITY_CANNOT_ELECT
+
+
+def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, processes: int) -> bool | None:
+    """Predict `only_implications_fail` for a fixed size, or return None if the solver gives no answer at once.
+
+    This takes half the time of a proof, because it neither computes unsat cores nor confirms them.
+    """
+    if setting.carries_sets or describe_disjoint_quorums(setting):
+        return None
+    cache: dict[object, str] = {}
+    try:
+        obligations = [item for item in build_size_obligations(setting, clauses) if not _is_implication(item.name)]
+        with open_z3_pool(processes) as pool:
+            ask = SolverQueue(pool, seconds)
+            futures = [ask(render_obligation(setting, obligation, {}, cache)) for obligation in obligations]
+            answers = {answer for future in futures for answer, _ in future.result()[0]}
+    except UnprovableError:
+        return None
+    return {UNSAT: True, "sat": False}.get(combine_answers(answers))
 
 
 def select_lemmas(sizes: tuple[SizeProof, ...]) -> tuple[str, ...]:

@@ -37,7 +37,12 @@ from oneleader.modelcheck.proof.inferred_clauses import (
     format_clause_prefix,
 )
 from oneleader.modelcheck.proof.networks import iter_weaker_networks
-from oneleader.modelcheck.proof.open_obligations import list_open_obligations, only_implications_fail, select_lemmas
+from oneleader.modelcheck.proof.open_obligations import (
+    guess_inductive,
+    list_open_obligations,
+    only_implications_fail,
+    select_lemmas,
+)
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import (
     Assumptions,
@@ -399,6 +404,9 @@ def _is_own_invariant_inductive(
     """Check quickly whether the spec's own clauses are inductive at a small size."""
     trial = replace(wanted, sizes=(SIZES[0],), seconds=min(wanted.seconds, 1.0))
     own = _list_own_clauses(protocol, assumptions, known)
+    guess = guess_inductive(_make_setting(protocol, SIZES[0], assumptions), tuple(own), trial.seconds, trial.processes)
+    if guess is not None:
+        return guess
     return only_implications_fail(_discharge_sizes(protocol, own, trial, assumptions, lambda _: None))
 
 
