@@ -37,6 +37,7 @@ from oneleader.modelcheck.native.tiers import plan_tiers, precompile_tier
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
+from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
@@ -150,7 +151,9 @@ def prepare_engine(
 def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, state_limit: float = math.inf) -> Engine:
     @contextmanager
     def search(limits: Limits) -> Iterator[RunningSearch]:
-        yield PythonSearch(model, limits, state_limit)
+        # Without a limit, the engine stays as simple as possible, because it is the oracle for the native engine.
+        is_memoized = state_limit < math.inf and can_memoize(model)
+        yield (MemoizingSearch if is_memoized else PythonSearch)(model, limits, state_limit)
 
     return Engine(
         "python", False, "off: not supported by the Python engine", (), remarks, search, state_limit < math.inf

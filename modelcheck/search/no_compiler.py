@@ -1,7 +1,8 @@
 """Limits for a check that falls back to the Python engine because no C compiler works.
 
-That engine explores about 2,000 states a second, without reductions, so it would never finish most checks. The limits
-count states, so that the verdict is the same on every machine. A time limit or `--engine python` replaces them."""
+That engine explores a few thousand states a second, without reductions, so it would never finish most checks. The
+limits count states, so that the verdict is the same on every machine. A time limit or `--engine python` replaces them.
+"""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.semantics.explore import pause_garbage_collector
@@ -123,10 +123,9 @@ class PythonSearch:
 
         The deadline is checked for each successor, because a single state can have very many.
         """
-        for offer in iter_candidate_steps(self.model, state):
+        for successor in self._iter_successors(state):
             if time.monotonic() > deadline:
                 return
-            successor = offer.taken()
             if successor.beyond is not None:
                 self._reached.add(successor.beyond)
                 continue
@@ -139,13 +138,18 @@ class PythonSearch:
             after = successor.state
             assert after is not None
             self._steps += 1
-            for item in self._items:
-                if item.in_step and is_hit_in_step(self.model, item, state, after):
-                    self._record_hit(item.name, depth + 1, state)
+            for name in self._list_step_hits(state, after):
+                self._record_hit(name, depth + 1, state)
             if after not in self._parents:
                 self._parents[after] = (state, successor)
                 next_level.append(after)
                 self._check_state(after, depth + 1)
+
+    def _iter_successors(self, state: State) -> Iterator[Successor]:
+        return (offer.taken() for offer in iter_candidate_steps(self.model, state))
+
+    def _list_step_hits(self, before: State, after: State) -> list[str]:
+        return [item.name for item in self._items if item.in_step and is_hit_in_step(self.model, item, before, after)]
 
     def _check_state(self, state: State, depth: int) -> None:
         for item in self._items:

@@ -246,7 +246,7 @@ def list_successors(model: Model, state: State) -> list[Successor]:
 
 def iter_candidate_steps(model: Model, state: State) -> Iterator[CandidateStep]:
     """Yield all candidate steps in a fixed order, unevaluated, so that the caller can try only some of them."""
-    yield from _iter_deliveries(model, state)
+    yield from iter_deliveries(model, state)
     yield from _iter_local_steps(model, state)
     yield from _iter_faults(model, state)
     if model.protocol.clocks is not None and (later := advance_clocks(model, state, model.protocol.clocks)) is not None:
@@ -316,7 +316,9 @@ def _make_environment_offer(step: Step, state: State) -> CandidateStep:
     return CandidateStep(step, lambda: Successor(step, state, None, None, frozenset(), ()))
 
 
-def _iter_deliveries(model: Model, state: State) -> Iterator[CandidateStep]:
+def iter_deliveries(model: Model, state: State) -> Iterator[CandidateStep]:
+    """Yield the candidate steps that deliver or lose a message. They come first in `iter_candidate_steps`."""
+
     def can_receive(packet: Packet) -> bool:
         return may_receive(model, state, packet)
 
