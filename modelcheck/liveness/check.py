@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -59,8 +59,8 @@ def check_liveness(
         native: Whether to try the compiled engine before the reference semantics.
         keeping: The directory from which undecided properties resume.
         watch: A progress callback.
-        before: Called before the first search, with a model that has only the properties that need one. Interrupting it
-            interrupts the first property.
+        before: Called before the first proof and before the first search, with a model that has only the properties
+            that are known to need a search. Interrupting it interrupts the first property.
         prover: Tried before the search if the model `is_large`, and otherwise only if the search leaves a question
             open.
     """
@@ -71,11 +71,12 @@ def check_liveness(
         tape, failures = None, list[str]()
         try:
             if index == 0 and prover is not None and is_large:
+                if before is not None:  # The other properties can be compiled during the proofs.
+                    before(_omit_properties(model, [other.name for other in claims if _is_plain_recovers(other)]))
                 attempts = (try_proof(model, other, prover) for other in claims if _is_plain_recovers(other))
                 proved = {result.claim.name: result for result in attempts if result is not None}
             if index == 0 and before is not None:
-                remaining = tuple(other for other in model.protocol.properties if other.name not in proved)
-                before(replace(model, protocol=replace(model.protocol, properties=remaining)))
+                before(_omit_properties(model, proved))
             tape = None if keeping is None else keeping.folder / (digest(cache_key)[:32] + SUFFIX)
             with (
                 checkpoint_graphs(tape, limits.seconds, failures.append),
@@ -108,6 +109,11 @@ def liveness_properties(model: Model) -> list[Property]:
         for claim in model.protocol.properties
         if claim.kind not in CHECKED_BY_EXPLORATION and (model.only is None or claim.name in model.only)
     ]
+
+
+def _omit_properties(model: Model, names: Collection[str]) -> Model:
+    remaining = tuple(claim for claim in model.protocol.properties if claim.name not in names)
+    return replace(model, protocol=replace(model.protocol, properties=remaining))
 
 
 def _has_open_question(result: RecoversResult) -> bool:
