@@ -31,7 +31,7 @@ from oneleader.spec.protocol import (
     Send,
     Statement,
 )
-from oneleader.spec.source import NOWHERE
+from oneleader.spec.source import NOWHERE, Span
 
 
 def check_structure(protocol: Protocol) -> Iterator[Diagnostic]:
@@ -67,6 +67,8 @@ def walk_nodes(whole: object) -> Iterator[object]:
         yield part
         if isinstance(part, tuple):
             stack.extend(reversed(part))
+            continue
+        if type(part) is Span:  # Spans are frequent, and contain only numbers.
             continue
         for name in reversed(field_names(type(part)) or ()):
             value = getattr(part, name)

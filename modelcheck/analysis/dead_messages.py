@@ -285,6 +285,7 @@ class _ReceiverAnalysis:
         self.domains = domains
         self.variables = tuple(domains)
         self.kind = model.protocol.kind(kind)
+        self.first = Name(kind, 0)
         self.unchanged = {name: Placeholder(position) for position, name in enumerate((*self.variables, SELF))}
         handlers = [handler for handler in model.protocol.handlers if handler.kind == kind]
         self.starting = self._memoize_handlers([(item, ()) for item in handlers if isinstance(item.event, OnStart)])
@@ -434,11 +435,14 @@ class _AbstractRun(NamedTuple):
 
     def scope(self) -> KnownScope:
         values, named = LazyMapping(self.values, self.look), LazyMapping(self.locals, self.look)
-        return KnownScope(self.receiver.model, Name(self.receiver.kind.name, 0), values, named)
+        return KnownScope(self.receiver.model, self.receiver.first, values, named)
 
     def mark_covered(self) -> _AbstractRun:
         """Return the run after a statement that counts as a reaction only if coverage matters."""
-        return self._replace(done=self.done or self.receiver.covers)
+        return self.mark_done() if self.receiver.covers else self
+
+    def mark_done(self) -> _AbstractRun:
+        return self if self.done else self._replace(done=True)
 
     def change(self) -> Change | None:
         """Return the change that this run makes, or None if it exceeds the bounds.
@@ -504,11 +508,11 @@ def _run_statement(statement: Statement, run: _AbstractRun) -> list[_AbstractRun
         case Reset(timer) if (run.receiver.kind.name, timer) in run.receiver.always_armed:
             return [run.mark_covered()]
         case Assign() | Send() | Broadcast() | Reset() | Stop():
-            return [run._replace(done=True)]
+            return [run.mark_done()]
         case Pass() | Assert() | Unreachable():
             return [run.mark_covered()]
         case Wait():
-            return [run._replace(done=True)]  # It blocks the messages behind it.
+            return [run.mark_done()]  # It blocks the messages behind it.
         case _:
             assert_never(statement)
 

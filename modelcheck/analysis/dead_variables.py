@@ -146,8 +146,9 @@ def find_always_armed_timers(model: Model, until: float = math.inf) -> frozenset
     effort = Budget(DEFAULT_BUDGET_STEPS, until)
     timers = set()
     for kind in model.protocol.kinds:
+        stopped = {part.timer for part in walk_nodes(list_bodies(model.protocol, kind.name)) if isinstance(part, Stop)}
         for timer in kind.timers:
-            if _is_always_armed(model, kind, timer.name, effort):
+            if timer.name not in stopped and _is_always_armed(model, kind, timer.name, effort):
                 timers.add((kind.name, timer.name))
     return frozenset(timers)
 
@@ -190,10 +191,6 @@ def list_restart_kinds(model: Model) -> list[bool]:
 
 
 def _is_always_armed(model: Model, kind: ProcessKind, timer: str, effort: Budget) -> bool:
-    if any(
-        isinstance(part, Stop) and part.timer == timer for part in walk_nodes(list_bodies(model.protocol, kind.name))
-    ):
-        return False
     controls = _find_control_variables(model.protocol, kind)
     choices: list[tuple[str, Values]] = [(c.name, _domain(c)) for c in controls] or [("", frozenset((None,)))]
     for control, values in choices:
