@@ -30,8 +30,14 @@ def _is_file(block: Block) -> bool:
     return block.option("file") is not None or block.info[1:] in ((), ("context",), ("alone",))
 
 
-@pytest.mark.slow_except("language.md:16", "language.md:108")
-@pytest.mark.parametrize("block", BLOCKS, ids=lambda block: block.name)
+def _format_case_id(block: Block) -> str:
+    """Return the page and the block's number among its `elect` blocks, which edits to the prose do not change."""
+    number = blocks_of("elect", (block.page,)).index(block) + 1
+    return f"{block.page.name}-{number}"
+
+
+@pytest.mark.slow_except("language.md-1", "language.md-2")
+@pytest.mark.parametrize("block", BLOCKS, ids=_format_case_id)
 def test_documented_spec_compiles_and_holds(block: Block) -> None:
     source = Source(block.name, whole(block))
     try:
@@ -46,7 +52,7 @@ def test_documented_spec_compiles_and_holds(block: Block) -> None:
             assert verdict.answer is Answer.HOLDS, verdict.reason
 
 
-@pytest.mark.parametrize("block", [b for b in blocks_of("elect") if _is_file(b)], ids=lambda block: block.name)
+@pytest.mark.parametrize("block", [b for b in blocks_of("elect") if _is_file(b)], ids=_format_case_id)
 def test_documented_spec_is_formatted(block: Block) -> None:
     text = whole(block) if "alone" in block.info else block.text
     assert format_source(Source(block.name, text)) == text
