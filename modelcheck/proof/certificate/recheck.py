@@ -2,6 +2,11 @@
 
 The files are compared with the manifest and the obligations with the spec. A second solver, cvc5, proves every
 obligation again, and the built-in DRUP checker verifies every refutation.
+
+The obligations are rebuilt from the stored spec and invariant, so later versions can verify a certificate. If this copy
+of Oneleader is identical to the one that wrote the certificate, any difference between stored and rebuilt obligations
+is an error. Otherwise, differences are listed, and are an error only if cvc5 refutes a stored obligation. The DRUP
+proof of an obligation that is now encoded differently is skipped.
 """
 
 from __future__ import annotations
