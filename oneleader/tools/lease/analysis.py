@@ -37,7 +37,8 @@ class Analysis:
         effective_duration: The lease duration after the library or server has rounded or clamped it.
         split_brain: Two leaders can be active at once, even if no process is paused.
         trace: A run that ends in split brain.
-        overlap: How long split brain can last.
+        overlap: How long split brain can last. For client-go, this is the whole overlap. For a `TtlElector`, it counts
+            from the moment when the network stops losing messages.
         safe_duration: The shortest lease that rules out split brain; None if there is no need or none was found.
         unsafe_pause: The shortest process pause that allows split brain, if there is none without a pause.
         failover: The time from a leader's crash until another is active; None if that may never happen.

@@ -52,7 +52,9 @@ class AnalysisPart(Part):
     two_at_work_for: Annotated[
         Count | None,
         with_description(
-            "How long split brain can last; 0 if the lease leaves no margin. For Consul, after the partition heals."
+            "How long split brain can last; 0 if the lease leaves no margin. For Kubernetes, this is the whole "
+            "overlap. For etcd, ZooKeeper, Consul and Redis, it counts from the moment when the network stops losing "
+            "messages."
         ),
     ]
     needs_late_renewal: Annotated[

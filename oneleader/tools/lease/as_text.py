@@ -91,8 +91,10 @@ def _format_safety(elector: Elector, analysis: Analysis) -> Iterator[str]:
         yield f"  SPLIT BRAIN: two leaders can be active at once, even with no process pauses and {clocks}"
         if analysis.overlap == TimeBound(0) and elector.stops_when_cut_off:
             yield "    another leader can start at the very moment when the old one stops"
-        elif analysis.overlap is not None and elector.stops_when_cut_off:
+        elif analysis.overlap is not None and not isinstance(elector, TtlElector):
             yield f"    for up to {_format_bound(analysis.overlap)}"
+        elif analysis.overlap is not None and elector.stops_when_cut_off:
+            yield f"    for up to {_format_bound(analysis.overlap)} after the network stops losing messages"
         elif analysis.overlap is not None:
             yield f"    for as long as the old leader is cut off, and up to {_format_bound(analysis.overlap)} more"
     if analysis.safe_duration is not None:

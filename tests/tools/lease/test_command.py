@@ -141,6 +141,15 @@ def test_lease_without_margin_is_not_reported_as_an_overlap() -> None:
 
 
 @needs_compiler
+@pytest.mark.parametrize(
+    ("arguments", "line"),
+    [("kubernetes", "for up to 9 s"), ("etcd --ttl 2s", "for up to 3 s after the network stops losing messages")],
+)
+def test_overlap_says_what_it_measures(arguments: str, line: str) -> None:
+    assert f"    {line}" in run_lease(*arguments.split()).stdout.splitlines()
+
+
+@needs_compiler
 def test_drain_may_be_zero() -> None:
     document = run_json("--duration", "24s", "--drain", "0s")
     assert (document["settings"]["drain"], document["exit_status"]) == (0, 0)
