@@ -151,6 +151,8 @@ class Node:
     def resign(self) -> bool:
         """Step down, and delay the next campaign so that another node can become leader.
 
+        If the spec is timed, its timers must not be postponed, so only a lease client delays its campaign.
+
         Returns:
             True if this node was leader according to the protocol, whether or not that was confirmed.
 
