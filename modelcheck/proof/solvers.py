@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from functools import cache
 from typing import Any
 
 from oneleader import format_install_command
@@ -86,6 +87,7 @@ _active_contexts: list[Any] = []
 @contextmanager
 def open_z3_pool(count: int) -> Iterator[Executor]:
     """Open a thread pool for Z3, which releases the GIL. An exception, such as Ctrl-C, interrupts all queries."""
+    _retain_freed_memory()
     pool = ThreadPoolExecutor(count)
     _set_z3_handles_ctrl_c(False)
     try:
@@ -99,6 +101,15 @@ def open_z3_pool(count: int) -> Iterator[Executor]:
     finally:
         pool.shutdown()
         _set_z3_handles_ctrl_c(True)
+
+
+@cache
+def _retain_freed_memory() -> None:
+    """Make glibc reuse the memory of a finished Z3 context, which saves most of the time of a small query.
+
+    Each context fills tables of 16 MiB, and glibc would return them to the kernel every time. It raises its threshold
+    for that to twice the size of the largest block that has been freed, if that block is smaller than 32 MiB."""
+    bytes(31 * 2**20)
 
 
 def _set_z3_handles_ctrl_c(enabled: bool) -> None:
