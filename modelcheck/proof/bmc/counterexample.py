@@ -249,8 +249,11 @@ def find_induction_counterexample(
     invariant: Invariant,
     properties: Sequence[Claim] = (),
     seconds: float | None = None,
+    texts: dict[object, str] | None = None,
 ) -> Counterexample | None:
     """Solve a fixed-size obligation with Z3. Return a counterexample, or None if the obligation holds.
+
+    `texts` caches the rendered formulas of one setting.
 
     Raises:
         DecodeError: Z3 gave up, or its model could not be decoded.
@@ -265,7 +268,7 @@ def find_induction_counterexample(
     solver = z3.Solver(ctx=context)
     if seconds is not None:
         solver.set("timeout", int(seconds * 1000))
-    solver.from_string(render_combined_query(setting, obligation))
+    solver.from_string(render_combined_query(setting, obligation, texts))
     answer = solver.check()
     if answer == z3.unsat:
         return None

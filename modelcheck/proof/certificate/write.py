@@ -41,6 +41,7 @@ from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
@@ -103,7 +104,7 @@ def iter_propositional_goals(
     Each obligation has one goal and only the hypotheses that it needs. A timed spec yields nothing, because the
     constants that clocks are compared with need too many integer axioms in CNF.
     """
-    if setting.any_number or setting.protocol.clocks is not None:
+    if not _is_propositional(setting):
         return
     for obligation in build_size_obligations(setting, clauses):
         for goal in obligation.goals:
@@ -114,6 +115,10 @@ def iter_propositional_goals(
                 f"{obligation.title}: {goal.name}",
                 replace(obligation, hypotheses=held, goals=(goal,)),
             )
+
+
+def _is_propositional(setting: Setting) -> bool:
+    return not setting.any_number and setting.protocol.clocks is None
 
 
 def check_output_directory(folder: Path) -> None:
@@ -274,9 +279,11 @@ def _build_refutations(
     Return the CNF hash of each refuted goal, and why others have none.
     """
     setting = proof.setting(size.size)
-    goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
     if not contents.refutations:
-        return {}, {name: "no refutation was requested" for name, _, _ in goals}
+        scripts = [answer.file for answer in size.answers if answer.file.goals != (QUORUMS_INTERSECT,)]
+        names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if _is_propositional(setting)]
+        return {}, dict.fromkeys(names, "no refutation was requested")
+    goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
     refuted: dict[str, str] = {}
     left_out: dict[str, str] = {}
     if goals:

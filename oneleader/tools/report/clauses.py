@@ -59,8 +59,11 @@ def justify_clauses(
     except UnprovableError:
         return {}
 
+    texts: dict[object, str] = {}
+
     def explain(clause: str) -> ClauseJustification:
-        return _explain_clause(setting, group.told.invariant, list(_weaken_obligations(size, by_name, clause)), clause)
+        dependents = list(_weaken_obligations(size, by_name, clause))
+        return _explain_clause(setting, group.told.invariant, dependents, clause, texts)
 
     cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
     return dict(zip(clauses, map_forked(explain, clauses, cache_key, lambda item: item.fails is not None), strict=True))
@@ -86,7 +89,7 @@ def _weaken_obligations(size: ClaimedSize, by_name: dict[str, Obligation], claus
 
 
 def _explain_clause(
-    setting: Setting, invariant: tuple[str, ...], dependents: list[Obligation], clause: str
+    setting: Setting, invariant: tuple[str, ...], dependents: list[Obligation], clause: str, texts: dict[object, str]
 ) -> ClauseJustification:
     remaining = build_invariant(setting, [name for name in invariant if name != clause])
     properties = tuple(
@@ -96,7 +99,7 @@ def _explain_clause(
     for obligation in dependents[:MAX_OBLIGATIONS_PER_CLAUSE]:
         try:
             if (
-                example := find_induction_counterexample(setting, obligation, remaining, properties, SECONDS)
+                example := find_induction_counterexample(setting, obligation, remaining, properties, SECONDS, texts)
             ) is not None:
                 begins = f"a state that satisfies every clause except {clause}"
                 return ClauseJustification(replace(example, trace=replace(example.trace, begins=begins)))
