@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
@@ -59,14 +60,15 @@ class Effect:
         return self.handler.event if isinstance(self.handler.event, OnMessage) else None
 
 
-def list_effects(protocol: Protocol) -> list[Effect]:
+@lru_cache(maxsize=4)
+def list_effects(protocol: Protocol) -> tuple[Effect, ...]:
     """Return the assignments, sends and assertions of all handlers."""
     effects: list[Effect] = []
     for at, handler in enumerate(protocol.handlers):
         earlier = [other for other in protocol.handlers[:at] if _have_same_trigger(other, handler)]
         guards = tuple(item.guard for item in (*earlier, handler) if item.guard is not None)
         effects += _iter_effects(protocol, handler, handler.body, {}, guards)
-    return effects
+    return tuple(effects)
 
 
 def _have_same_trigger(first: Handler, second: Handler) -> bool:

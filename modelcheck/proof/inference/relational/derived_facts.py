@@ -6,8 +6,9 @@ A reply that omits a number of its request means little on its own, so it is als
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from itertools import product
 from math import prod
 
@@ -23,7 +24,8 @@ MAX_ROLES_PER_SEND = 16
 """The most combinations of flags that get their own fact types. Beyond that, a message is not split into roles."""
 
 
-def list_all_fact_types(protocol: Protocol, place: int = 0) -> list[Fact]:
+@lru_cache(maxsize=8)
+def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the basic and the derived fact types. Each value of `place` gives separate variables."""
     effects, facts = list_effects(protocol), list(list_fact_types(protocol, place))
     requests = {fact.of: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
@@ -38,7 +40,7 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> list[Fact]:
                 derived.append(role)
                 if fact.of in collected and send.trigger is not None:
                     derived += _join_with_request(role, requests[send.trigger.message], send)
-    return list(dict.fromkeys((*facts, *derived)))
+    return tuple(dict.fromkeys((*facts, *derived)))
 
 
 def list_collected_messages(protocol: Protocol) -> list[str]:
@@ -63,7 +65,7 @@ def _list_arguments(fact: Fact, send: Effect) -> list[tuple[int, Expression]]:
     return [(fact.columns.index(field), argument) for field, argument in fields if field in fact.columns]
 
 
-def _list_tested_fields(protocol: Protocol, fact: Fact, effects: list[Effect]) -> list[frozenset[Local]]:
+def _list_tested_fields(protocol: Protocol, fact: Fact, effects: Sequence[Effect]) -> list[frozenset[Local]]:
     """Return each set of a message's fields that its receiver tests before some effect, and the empty set."""
     fields = {
         parameter: field

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
+from functools import lru_cache
 from typing import assert_never
 
 import numpy as np
@@ -210,6 +211,7 @@ def comparison_sort(of: Type) -> str | None:
             assert_never(of)
 
 
+@lru_cache(maxsize=16)
 def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the fact types of a protocol. Each value of `place` gives separate variables."""
 
