@@ -41,6 +41,8 @@ class WorldQueries:
         self._of_steps = {claim.name: claim for claim in list_step_goals(world.setting)}
         self._supposed: dict[InvariantPart, int] = {}
         self._broken: dict[InvariantPart, int] = {}
+        self._cores: dict[tuple[int, ...], list[set[int]]] = {}
+        """The unsat cores found for each violation. Refuting one again can take as long as the first time."""
 
     def iter_violations(self, aim: ProofGoal) -> Iterator[tuple[int, str, list[int]]]:
         """Yield the index and name of each relevant step, with the assumptions under which it violates `aim`.
@@ -66,8 +68,12 @@ class WorldQueries:
     def core(self, wrong: list[int], supposed: Iterable[InvariantPart]) -> set[InvariantPart] | None:
         """Return the parts in an unsat core that rules out the violation, or None if all of them do not suffice."""
         parts = {self._selector(item): item for item in supposed}
-        core = self.world.core([*wrong, *parts])
-        return None if core is None else {parts[item] for item in core if item in parts}
+        known = self._cores.setdefault(tuple(wrong), [])
+        core = next((item for item in reversed(known) if item <= parts.keys()), None)
+        if core is None and (core := self.world.core([*wrong, *parts])) is not None:
+            core &= parts.keys()
+            known.append(core)
+        return None if core is None else {parts[item] for item in core}
 
     def broken(self, part: InvariantPart) -> int:
         """Return the literal that a part is false after the step."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import product
+from itertools import combinations, pairwise, product
 
 import numpy as np
 
@@ -20,6 +20,7 @@ from oneleader.modelcheck.proof.encode.expressions import finite_values
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import (
     BOOL,
+    NUMERIC,
     TRUE,
     Term,
     apply,
@@ -27,6 +28,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     disjunction,
     equal,
     implication,
+    less,
     negation,
     number,
     rebuild,
@@ -55,6 +57,7 @@ from oneleader.spec.protocol import (
     OnMessage,
 )
 
+Payload = tuple[Term, ...]
 INITIAL_STEP_NAME = "the beginning"
 PAYLOAD_SLOTS = 3
 """The number of distinct payloads per message type, and of distinct tokens in the leader history."""
@@ -84,7 +87,7 @@ class SmallWorld:
     def __init__(self, setting: Setting, most: int) -> None:
         self.setting = setting
         self.clauses = OrderEncodingBuilder(setting, most)
-        self.slots: dict[str, list[tuple[Term, ...]]] = {}
+        self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
         self._meanings = define_exact_quorums(setting)
         self._meanings |= {OWNER + kind: partial(self._owns, kind) for kind in setting.processes}
@@ -104,6 +107,8 @@ class SmallWorld:
             self._meanings[system.sort] = partial(self._holds_a_quorum, name)
         for axiom in iter_intersection_axioms(setting):
             self.clauses.require(axiom)
+        for first, *others in self.slots.values():
+            self._break_slot_symmetry(first, others)
         self.before: View = base_view(setting)
         self.after: View = lambda symbol, arguments: apply(
             POST_STATE_PREFIX + symbol, setting.symbols[symbol].result, *arguments
@@ -144,6 +149,25 @@ class SmallWorld:
         values[1 : len(model) + 1] = np.array(model, dtype=np.int32) > 0
         return values
 
+    def _break_slot_symmetry(self, first: Payload, others: Sequence[Payload]) -> None:
+        """Sort the payloads, so that the solver does not refute each permutation. The first is left for deliveries."""
+        for earlier, later in pairwise(others):
+            self.clauses.require(self._precedes(earlier, later))
+        for other in others:
+            self.clauses.require(disjunction((self._precedes(first, other), self._precedes(other, first))))
+
+    def _precedes(self, left: Payload, right: Payload) -> Term:
+        """Return the lexicographic order. It is strict if payloads have a number, and so enough values to differ."""
+        precedes = truth(not any(term.sort in NUMERIC for term in left))
+        for own, other in zip(left[::-1], right[::-1], strict=True):
+            if own.sort in NUMERIC:
+                is_less = less(own, other)
+            else:
+                pairs = combinations(finite_values(self.setting, own.sort) or (), 2)
+                is_less = disjunction(conjunction((equal(own, low), equal(other, high))) for low, high in pairs)
+            precedes = disjunction((is_less, conjunction((equal(own, other), precedes))))
+        return precedes
+
     def _encode_unit(self, unit: Unit) -> Step:
         enabled, event = [unit.enabled], unit.handler.event if unit.handler is not None else None
         if isinstance(event, OnMessage):  # By symmetry, deliver the payload in the first slot.
@@ -162,6 +186,9 @@ class SmallWorld:
                 slots = self.slots[f"sent/{sending.message}"]
                 has_room = disjunction(conjunction(map(equal, sending.carries(receiver), slot)) for slot in slots)
                 enabled.append(implication(sending.to(receiver), has_room))
+        for name, slots in self.slots.items():
+            if not (isinstance(event, OnMessage) and name.endswith(f"sent/{event.message}")) and len(slots) > 1:
+                enabled.append(self._precedes(slots[0], slots[1]))
         after = unit.after(self.before)
         return self._encode_step(unit.name, after, conjunction(enabled), unit.fails, frozenset(unit.changes))
 
