@@ -226,6 +226,7 @@ def discharge(
     processes: int,
     notify: Tell,
     needs: Needs | None = None,
+    earlier: Iterable[SizeProof] = (),
 ) -> tuple[SizeProof, ...]:
     """Solve the obligations of each size.
 
@@ -236,6 +237,7 @@ def discharge(
         processes: The number of solver threads.
         notify: Receives progress messages.
         needs: Hints from invariant inference about the clauses that each goal needs.
+        earlier: Proofs for a subset of the clauses. Their goals are proved from the same hypotheses again.
 
     Raises:
         MissingSolverError: Z3 is not installed.
@@ -247,16 +249,18 @@ def discharge(
         key=lambda size_problem: size_problem.size is not None,
     )
     proofs: dict[int | None, SizeProof] = {}
+    earlier_uses = {proof.size: proof.uses for proof in earlier}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     with open_z3_pool(processes) as pool:
         ask = SolverQueue(pool, seconds)
         ask_briefly = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS)) if needs is None else ask
-        if needs is not None and covered:
-            uses.update(_hypotheses_from_needs(covered[0], needs))
         for size_problem in covered:
             try:
+                guide = uses if needs is None else _hypotheses_from_needs(size_problem, needs)
+                for name, goal_uses in earlier_uses.get(size_problem.size, {}).items():
+                    guide[name] = {**guide.get(name, {}), **goal_uses}
                 proof = proofs[size_problem.size] = _prove_size(
-                    ask_briefly if size_problem.size is None and covered[1:] else ask, size_problem, uses
+                    ask_briefly if size_problem.size is None and covered[1:] else ask, size_problem, guide
                 )
             except UnprovableError as problem:  # Some formulas fail only when they are rendered.
                 refusals[size_problem.size] = _describe_unsupported(problem)
@@ -474,8 +478,11 @@ def _prove_size(ask: SolverQueue, size: _SizeProblem, guide: Mapping[str, Uses])
     uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
     # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
     is_hasty = size.has_many_messages and any(guide.values())
+    known: dict[str, ObligationResult] = {}
+    if size.setting.any_number and any(guide.values()):
+        known = _repair_guide(ask, size, uses, refused)
     answers = _solve_obligations(
-        SolverQueue(ask.pool, min(ask.seconds, GUIDED_SECONDS)) if is_hasty else ask, size, uses, refused, {}
+        SolverQueue(ask.pool, min(ask.seconds, GUIDED_SECONDS)) if is_hasty else ask, size, uses, refused, known
     )
     missing = {
         item.file.name: [goal for goal in item.open if (item.file.name, goal) not in refused]
@@ -489,6 +496,29 @@ def _prove_size(ask: SolverQueue, size: _SizeProblem, guide: Mapping[str, Uses])
         known = {item.file.text: item for item in answers if item.shown or not is_hasty}
         answers = _solve_obligations(ask, size, uses, {**refused, **still_open}, known)
     return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
+
+
+def _repair_guide(ask: SolverQueue, size: _SizeProblem, uses: Used, refused: Open) -> dict[str, ObligationResult]:
+    """Try each goal briefly, replace its entry in `uses` if other hypotheses do better, and return the proved files.
+
+    For any number of processes, Z3 rarely detects that hypotheses are insufficient, and runs until the time limit. A
+    goal may need a clause that small instances did not, or a quorum clause at a process that its instances miss.
+    """
+    briefly = SolverQueue(ask.pool, min(ask.seconds, QUICK_QUERY_SECONDS))
+    answers = _solve_obligations(briefly, size, uses, refused, {})
+    still_open: defaultdict[str, list[str]] = defaultdict(list)
+    for obligation, result in zip(size.obligations, answers[len(size.quorums) :], strict=True):
+        for goal in (goal for goal in result.open if (obligation.name, goal) not in refused):
+            names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in uses[obligation.name][goal])
+            whole = tuple(name + EVERYWHERE_SUFFIX * (name in size.clauses) for name in names)
+            if _is_proved_from(briefly, size, obligation, goal, whole):
+                uses[obligation.name][goal] = whole
+            else:
+                still_open[obligation.name].append(goal)
+    longer = SolverQueue(ask.pool, min(ask.seconds, FIRST_ATTEMPT_SECONDS))
+    for name, cores in _solve_with_all_hypotheses(longer, size, still_open)[0].items():
+        uses[name] |= cores
+    return {result.file.text: result for result in answers if result.shown}
 
 
 def _retry_with_minimal_cores(
