@@ -109,7 +109,7 @@ def _check_token(tree: syntax.Expression, place: Context, names: Names) -> Expre
         )
     expect_order(process.type, span, "fencing tokens must be comparable", names)
     names.pair_token_process = process.type
-    return encode_pair(number, process, span, names)
+    return encode_pair(number, process, span, names.create_local)
 
 
 def writes_of(item: syntax.WritesItem, names: Names) -> Property:

@@ -119,7 +119,7 @@ def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Nam
             if number.type != NAT or process.type != names.pair_token_process:
                 actual, wanted = f"`({number.type}, {process.type})`", f"`(nat, {names.pair_token_process})`"
                 raise names.report("E0304", f"unexpected type {actual}", other.span, f"expected {wanted}")
-            sides = token, encode_pair(number, process, other.span, names)
+            sides = token, encode_pair(number, process, other.span, names.create_local)
             left, right = sides if name is tree.left else sides[::-1]
             return Compare(Comparison(tree.operator), left, right, tree.span)
     return None
@@ -642,7 +642,7 @@ def _check_binary(tree: syntax.Binary, place: Context, names: Names) -> Expressi
         kind = process_in(left.type)
         if kind is not None and kind == process_in(right.type):
             expect_order(kind, span, "expected `==` or `!=`", names)
-            return compare_processes(COMPARISONS[operator], left, right, span, names)
+            return compare_processes(COMPARISONS[operator], left, right, span, names.create_local)
         expect_numbers(left, right, tree, names)
         return Compare(COMPARISONS[operator], left, right, span)
     if has_set_operand and operator in ("+", "-", "&"):

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import assert_never
 
-from oneleader.spec.names import Names
 from oneleader.spec.protocol import (
     Arithmetic,
     Compare,
@@ -25,6 +25,9 @@ from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type
 
+LocalFactory = Callable[[Word, Type], Local]
+"""A function that creates a variable with an unused identity."""
+
 
 def process_in(of: Type) -> ProcessType | None:
     """Return the process type of a process or an optional process, or None for any other type."""
@@ -33,50 +36,50 @@ def process_in(of: Type) -> ProcessType | None:
 
 
 def compare_processes(
-    comparison: Comparison, left: Expression, right: Expression, span: Span, names: Names
+    comparison: Comparison, left: Expression, right: Expression, span: Span, create_local: LocalFactory
 ) -> Expression:
     """Build a comparison of two processes, either of which may be optional. `none` sorts before every process."""
     if not isinstance(left.type, OptionType) and not isinstance(right.type, OptionType):
         return Compare(comparison, left, right, span)
     match comparison:
         case Comparison.LESS:
-            return _build_less_than(left, right, span, names)
+            return _build_less_than(left, right, span, create_local)
         case Comparison.GREATER:
-            return _build_less_than(right, left, span, names)
+            return _build_less_than(right, left, span, create_local)
         case Comparison.LESS_EQUAL:
-            return Not(_build_less_than(right, left, span, names), span)
+            return Not(_build_less_than(right, left, span, create_local), span)
         case Comparison.GREATER_EQUAL:
-            return Not(_build_less_than(left, right, span, names), span)
+            return Not(_build_less_than(left, right, span, create_local), span)
         case Comparison.EQUAL | Comparison.DIFFERENT:
             return Compare(comparison, left, right, span)
         case _:
             assert_never(comparison)
 
 
-def _build_less_than(left: Expression, right: Expression, span: Span, names: Names) -> Expression:
+def _build_less_than(left: Expression, right: Expression, span: Span, create_local: LocalFactory) -> Expression:
     """Build `left < right`, which holds if `right` is a process and `left` is `none` or an earlier process."""
     if isinstance(right.type, OptionType):
-        local, everyone = _new_quantified_process(right.type, span, names)
+        local, everyone = _new_quantified_process(right.type, span, create_local)
         equality = Compare(Comparison.EQUAL, local, right, span)
-        earlier = Logical(Connective.AND, equality, _build_less_than(left, local, span, names), span)
+        earlier = Logical(Connective.AND, equality, _build_less_than(left, local, span, create_local), span)
         return Quantification(Quantifier.EXISTS, local, everyone, earlier, span)
     if isinstance(left.type, OptionType):
-        local, everyone = _new_quantified_process(left.type, span, names)
+        local, everyone = _new_quantified_process(left.type, span, create_local)
         equality = Compare(Comparison.EQUAL, local, left, span)
         earlier = Logical(Connective.IMPLIES, equality, Compare(Comparison.LESS, local, right, span), span)
         return Quantification(Quantifier.FORALL, local, everyone, earlier, span)
     return Compare(Comparison.LESS, left, right, span)
 
 
-def encode_pair(number: Expression, process: Expression, span: Span, names: Names) -> Expression:
+def encode_pair(number: Expression, process: Expression, span: Span, create_local: LocalFactory) -> Expression:
     """Encode a pair as `number * process count + rank of process`, which is injective and preserves its order."""
-    local, everyone = _new_quantified_process(process.type, span, names)
+    local, everyone = _new_quantified_process(process.type, span, create_local)
     before = Comprehension(local, everyone, Compare(Comparison.LESS, local, process, span), everyone.type, span)
     rounds = Arithmetic(Operator.TIMES, number, Size(everyone, NAT, span), NAT, span)
     return Arithmetic(Operator.PLUS, rounds, Size(before, NAT, span), NAT, span)
 
 
-def _new_quantified_process(of: Type, span: Span, names: Names) -> tuple[Local, Everyone]:
+def _new_quantified_process(of: Type, span: Span, create_local: LocalFactory) -> tuple[Local, Everyone]:
     kind = process_in(of)
     assert kind is not None
-    return names.create_local(Word(f"some_{kind}", span), kind), Everyone(SetType(kind), span)
+    return create_local(Word(f"some_{kind}", span), kind), Everyone(SetType(kind), span)
