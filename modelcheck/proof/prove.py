@@ -6,6 +6,7 @@ and discharges the obligations that are generated from that text.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -26,9 +27,13 @@ from oneleader.modelcheck.proof.inference.printing.clause_prose import (
     ClauseDeclaration,
     declare_relational_invariant,
 )
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
-from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
-from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant, infer_relational_invariant
+from oneleader.modelcheck.proof.inference.relational.queries import Goal, ProofGoal
+from oneleader.modelcheck.proof.inference.relational.search import (
+    LARGER_SIZE,
+    RelationalInvariant,
+    RelationalSearch,
+    is_relational,
+)
 from oneleader.modelcheck.proof.inference.search import ALL_SIZES, SIZES, InferenceResult, infer, with_weakest_network
 from oneleader.modelcheck.proof.inferred_clauses import (
     append_clauses,
@@ -75,6 +80,8 @@ GRACE_SECONDS = 0.2
 """The time that a search has after its deadline to return what it has found, before it is interrupted."""
 FALLBACK_SECONDS = 0.5
 """The time for trying the spec's own clauses after the search has run out of time."""
+MAX_REPAIRS = 4
+"""The most times that a relational invariant is repaired after it has failed at a larger size."""
 USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
 
 
@@ -189,35 +196,39 @@ def _prove_group(
 
 def _prove_relationally(protocol: Protocol, wanted: ProofOptions, under: Assumptions, notify: Tell) -> Proof | None:
     """Try a relational invariant in half of the remaining time, if the spec is one that the search is meant for."""
-    is_election = protocol.leader is not None and bool(list_collected_messages(protocol))
     # On other networks, the message that a vote or a value came from soon disappears.
-    if protocol.timed or not under.network.is_growing_set or not (is_election or has_paxos_acceptors(protocol)):
+    if protocol.timed or not under.network.is_growing_set or not is_relational(protocol):
         return None
     notify("searching for an inductive invariant that tracks the origin of values and votes")
     halfway = deadline_after((wanted.until.at - time.monotonic()) / 2)
     trials: list[Proof] = []
-
-    def is_enough(invariant: RelationalInvariant) -> bool:
-        trials.append(_discharge_relational_invariant(protocol, invariant, wanted, under, notify))
-        return not _needs_larger_world(trials[-1])
-
-    try:
+    with suppress(DeadlineExceededError, UnprovableError, SpecError):
         with enforce_deadline(halfway.extend(GRACE_SECONDS)):
             settings = _make_search_settings(protocol, under)
-            invariant = infer_relational_invariant(settings, find_singleton_kinds(protocol), notify, halfway, is_enough)
-    except (DeadlineExceededError, UnprovableError, SpecError):
-        invariant = None
-    if invariant is not None and (not trials or _needs_larger_world(trials[-1])):
-        with suppress(SpecError):
-            return _choose_best(trials, _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
-    return trials[-1] if trials else None
+            search = RelationalSearch(settings, find_singleton_kinds(protocol), notify, halfway)
+            invariant = search.find_invariant()
+        repairs: set[tuple[int, frozenset[ProofGoal]]] = set()
+        while invariant is not None:
+            trials.append(proof := _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+            repair = _choose_repair(proof, invariant)
+            if repair is None or repair in repairs or len(repairs) == MAX_REPAIRS:
+                break
+            repairs.add(repair)
+            with enforce_deadline(halfway.extend(GRACE_SECONDS)):
+                invariant = search.repair_invariant(invariant, *repair)
+    return _choose_best(trials, trials[-1]) if trials else None
 
 
-def _needs_larger_world(proof: Proof) -> bool:
-    """Return whether a proof fails only at sizes above the one at which its invariant was found."""
-    failed = [size.size for size in proof.sizes if not size.proved and not size.refused]
+def _choose_repair(proof: Proof, invariant: RelationalInvariant) -> tuple[int, frozenset[ProofGoal]] | None:
+    """Return a size and the parts that fail at it, if the proof fails only above the size of the first small world."""
+    failed = [size for size in proof.sizes if not size.proved and not size.refused]
     is_any_proved = any(size.size is None and size.proved for size in proof.sizes)
-    return bool(failed) and not is_any_proved and all(size is None or size > SIZES[0] for size in failed)
+    if not failed or is_any_proved or any(size.size is not None and size.size <= SIZES[0] for size in failed):
+        return None
+    smallest = min(failed, key=lambda size: size.size or math.inf)
+    names = _list_open_goals((smallest,))
+    parts = (part for name, part in zip(proof.clauses, invariant.parts, strict=True) if name in names)
+    return min(smallest.size or LARGER_SIZE, SIZES[-1]), frozenset((*parts, *map(Goal, names)))
 
 
 def _discharge_relational_invariant(

@@ -4,7 +4,8 @@
 `frames` defines clause templates over them, and `minimal_clauses` tracks the clauses that no state refutes. Candidates
 that need `exists` or a quorum come from `inclusions` and `election_lemmas` for elections, and from `lemmas` for Paxos.
 `small_world` encodes steps between small states in a SAT solver, `queries` queries it, and `chain` runs an IC3-style
-backward search from the properties. `search` is the entry point.
+backward search from the properties, with longer clauses from `generalization` as its last resort. `search` is the
+entry point.
 
 Nothing here is trusted: the result is proved from its printed text.
 """

@@ -6,6 +6,7 @@ as reachable: it refutes clauses, and weaker ones replace them.
 
 Many clauses hold only because the properties do, and pursuing them derails the search. Clauses may therefore depend
 only on other clauses and shallow lemmas. Only deep lemmas and properties may depend on deep lemmas and properties.
+If a deep goal cannot be proved that way, its CTIs are generalized to longer clauses, which count as deep themselves.
 """
 
 from __future__ import annotations
@@ -13,10 +14,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
+from functools import cached_property
 
 from oneleader.modelcheck.proof.inference.deadline import Deadline
-from oneleader.modelcheck.proof.inference.relational.fact import Form
+from oneleader.modelcheck.proof.inference.relational.fact import Form, Tables
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, Truths
+from oneleader.modelcheck.proof.inference.relational.generalization import GeneralizedClause, Generalizer
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
 from oneleader.modelcheck.proof.inference.relational.queries import Goal, InvariantPart, ProofGoal, WorldQueries
@@ -24,6 +27,8 @@ from oneleader.modelcheck.proof.inference.relational.queries import Goal, Invari
 ProgressCallback = Callable[[str], None]
 MAX_CLAUSES_PER_CTI, MAX_CLAUSES_PER_FRAME = 20, 4
 """The maximum number of clauses added to exclude one CTI, in total and per frame."""
+MAX_GENERALIZED_CTIS = 300
+"""The search gives up after generalizing this many CTIs. Each yields clauses that may hold only in the samples."""
 CTIS_PER_REPORT = 50
 """The number of CTIs between progress reports."""
 
@@ -37,6 +42,7 @@ class Rank(IntEnum):
     LONG = 3
     FAR = 4
     PROPERTY = 5
+    GENERALIZED = 6
 
 
 def weight(part: InvariantPart) -> tuple[Rank, int, int, int]:
@@ -46,7 +52,9 @@ def weight(part: InvariantPart) -> tuple[Rank, int, int, int]:
     if isinstance(part, Lemma):
         return Rank.ORIGIN if part.has_origin else Rank.NEAR, 2, 3, 0
     length, facts = len(part.literals), part.frame.facts
-    if len(facts) == 1:
+    if isinstance(part, GeneralizedClause):
+        rank = Rank.GENERALIZED
+    elif len(facts) == 1:
         rank = Rank.NEAR if length < 3 else Rank.JOINED
     else:
         rank = Rank.FAR if part.frame.joined is None else (Rank.NEAR, Rank.JOINED, Rank.LONG)[length - 1]
@@ -54,12 +62,12 @@ def weight(part: InvariantPart) -> tuple[Rank, int, int, int]:
 
 
 def _is_deep(aim: ProofGoal) -> bool:
-    return isinstance(aim, Goal | str) or (isinstance(aim, Lemma) and aim.is_deep)
+    return isinstance(aim, Goal | str | GeneralizedClause) or (isinstance(aim, Lemma) and aim.is_deep)
 
 
 def _is_detour(aim: ProofGoal, part: InvariantPart) -> bool:
     """Return whether a proof of `aim` should avoid `part`. SMT solvers often miss such an indirect argument."""
-    if isinstance(aim, Clause) and not isinstance(part, Clause):
+    if isinstance(aim, Clause) and not _is_deep(aim) and not isinstance(part, Clause):
         return isinstance(part, str) or part.is_last_resort or part.is_deep
     return False
 
@@ -75,15 +83,17 @@ class WorldStep:
 
 @dataclass(frozen=True)
 class RelationalCheckpoint:
-    """A checkpoint of the search, including the number of `worlds` and what each frame has `learned`."""
+    """A checkpoint of the search, including what each frame has `learned`. `exempt` has an entry for each world."""
 
-    worlds: int
+    exempt: list[frozenset[ProofGoal]]
     tried: dict[InvariantPart, int]
     used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]]
     shown: set[ProofGoal]
     states: int
     numbered: int
     learned: list[bytes]
+    generalized: int
+    assumed_reachable: list[Tables]
 
 
 @dataclass
@@ -91,32 +101,44 @@ class BackwardSearch:
     """The state of the backward search.
 
     `tried` holds the available hypotheses, numbered from oldest to newest. `used` records, for each goal and step, the
-    hypotheses that prove that the step preserves the goal.
+    hypotheses that prove that the step preserves the goal. `reachable` holds the sampled states, followed by the states
+    that no clause could exclude.
     """
 
     smallest: Mapping[Frame, MinimalClauses]
+    reachable: list[Tables]
     tried: dict[InvariantPart, int]
     goals: Sequence[Goal]
     until: Deadline
     tell: ProgressCallback
     worlds: list[WorldQueries] = field(default_factory=list)
+    exempt: list[frozenset[ProofGoal]] = field(default_factory=list)
+    """For each world, the goals that need no proof in it."""
     used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]] = field(default_factory=dict)
     shown: set[ProofGoal] = field(default_factory=set)
     states: int = 0
     numbered: int = 0
     """The number of clauses added as hypotheses so far."""
+    generalized: int = 0
+    """The number of CTIs that were generalized so far."""
+
+    @cached_property
+    def _generalizers(self) -> dict[Frame, Generalizer]:
+        return {frame: Generalizer(frame, self.reachable) for frame in self.smallest}
 
     def make_checkpoint(self) -> RelationalCheckpoint:
         used = {aim: dict(places) for aim, places in self.used.items()}
         learned = [tracker.learned for tracker in self.smallest.values()]
+        counts, assumed = (self.states, self.numbered), self.reachable[1:]
         return RelationalCheckpoint(
-            len(self.worlds), dict(self.tried), used, set(self.shown), self.states, self.numbered, learned
+            list(self.exempt), dict(self.tried), used, set(self.shown), *counts, learned, self.generalized, assumed
         )
 
     def restore_checkpoint(self, before: RelationalCheckpoint) -> None:
         """Restore a checkpoint. The search must already have the same number of worlds."""
-        self.tried, self.used, self.shown = before.tried, before.used, before.shown
-        self.states, self.numbered = before.states, before.numbered
+        self.exempt, self.tried, self.used, self.shown = list(before.exempt), before.tried, before.used, before.shown
+        self.states, self.numbered, self.generalized = before.states, before.numbered, before.generalized
+        self.reachable += before.assumed_reachable[len(self.reachable) - 1 :]
         for tracker, learned in zip(self.smallest.values(), before.learned, strict=True):
             tracker.restore_learned(learned)
 
@@ -130,13 +152,14 @@ class BackwardSearch:
                 seen.update(parts)
         return aims
 
-    def add(self, world: WorldQueries) -> None:
-        """Add a world in which every goal must also be proved."""
+    def add(self, world: WorldQueries, exempt: frozenset[ProofGoal]) -> None:
+        """Add a world in which every goal except the `exempt` ones must also be proved."""
         for part in self.tried:
             if not isinstance(part, Clause):
                 self.until.check()
                 world.broken(part)
         self.worlds.append(world)
+        self.exempt.append(exempt)
         self.shown.clear()
 
     def prove_goals(self, reached: Callable[[], None]) -> Goal | None:
@@ -207,7 +230,7 @@ class BackwardSearch:
 
     def _iter_queries(self, aim: ProofGoal) -> Iterator[tuple[WorldQueries, WorldStep, list[int]]]:
         for at, world in enumerate(self.worlds):
-            for step, name, violation in world.iter_violations(aim):
+            for step, name, violation in () if aim in self.exempt[at] else world.iter_violations(aim):
                 yield world, WorldStep(at, step, name), violation
 
     def _show(self, aim: ProofGoal) -> bool:
@@ -262,7 +285,7 @@ class BackwardSearch:
         if self.states % CTIS_PER_REPORT == 0:
             wanted = self.wanted()
             left = sum(hypothesis not in self.shown for hypothesis in wanted)
-            self.tell(f"{self.states} states examined, {left} of {len(wanted)} clauses still to prove")
+            self.tell(f"examined {self.states} counterexamples to induction; {left} of {len(wanted)} clauses remain")
         tables = world.before.tables(model)
         frames = (tracker for frame, tracker in self.smallest.items() if weight(Clause(frame, (0,)))[0] <= rank)
         refuted = (
@@ -273,6 +296,10 @@ class BackwardSearch:
         excluding = [
             hypothesis for hypothesis in refuted if weight(hypothesis)[0] <= rank and hypothesis not in self.tried
         ]
+        if not excluding and rank is Rank.GENERALIZED and self.generalized < MAX_GENERALIZED_CTIS:
+            self.generalized += 1
+            general = (item for one in self._generalizers.values() for item in one.find_excluding_clauses(tables))
+            excluding = [hypothesis for hypothesis in general if hypothesis not in self.tried]
         new = sorted(excluding, key=weight)[:MAX_CLAUSES_PER_CTI]
         self.tried |= {hypothesis: number for number, hypothesis in enumerate(new, self.numbered)}
         self.numbered += len(new)
@@ -283,8 +310,12 @@ class BackwardSearch:
         tables = world.after.tables(model)
         for item in self.smallest.values():
             item.learn(tables)
+        if _is_deep(aim):
+            self.reachable.append(tables)
 
         def is_refuted(part: InvariantPart) -> bool:
+            if isinstance(part, GeneralizedClause):
+                return not self._generalizers[part.frame].holds(part)
             if isinstance(part, Clause):
                 return not self.smallest[part.frame].holds(part)
             return (_is_deep(aim) or not _is_deep(part)) and world.is_broken(part, model)

@@ -66,7 +66,7 @@ def _list_arguments(fact: Fact, send: Effect) -> list[tuple[int, Expression]]:
 
 
 def _list_tested_fields(protocol: Protocol, fact: Fact, effects: Sequence[Effect]) -> list[frozenset[Local]]:
-    """Return each set of a message's fields that its receiver tests before some effect, and the empty set."""
+    """Return each set of a message's fields that its receiver tests before some effect or stores, and the empty set."""
     fields = {
         parameter: field
         for handler in protocol.handlers
@@ -74,8 +74,9 @@ def _list_tested_fields(protocol: Protocol, fact: Fact, effects: Sequence[Effect
         for parameter, field in zip(handler.event.parameters, fact.bound[2:], strict=True)
     }
     tested = (
-        frozenset(fields[part] for part in walk_nodes(effect.tests) if isinstance(part, Local) and part in fields)
+        frozenset(fields[part] for part in walk_nodes(used) if isinstance(part, Local) and part in fields)
         for effect in effects
+        for used in (effect.tests, effect.statement.value if isinstance(effect.statement, Assign) else ())
     )
     return list(dict.fromkeys((frozenset(), *tested)))
 

@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.inference.atom import (
 from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.lint import walk_nodes
+from oneleader.spec.order import process_in
 from oneleader.spec.protocol import (
     Connective,
     Constant,
@@ -192,6 +193,10 @@ def match_keys(first: Keys, second: Keys) -> tuple[Keys, Keys]:
 def everyone(process: Local) -> Everyone:
     assert isinstance(process.type, ProcessType)
     return Everyone(SetType(process.type))
+
+
+def is_process(column: Expression) -> bool:
+    return process_in(column.type) is not None
 
 
 def comparison_sort(of: Type) -> str | None:

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, reduce
-from itertools import combinations, combinations_with_replacement, product
+from itertools import combinations, combinations_with_replacement, count, product
+from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -28,8 +29,10 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     comparison_sort,
     encode_table_value,
     hash_rows,
+    is_process,
     match_keys,
 )
+from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import (
     Compare,
     Comparison,
@@ -43,6 +46,7 @@ from oneleader.spec.protocol import (
     Quantifier,
     Read,
 )
+from oneleader.spec.source import NOWHERE
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4
@@ -57,10 +61,13 @@ COMPARISONS = {
 }
 """Comparisons by the bit mask of the orderings that they allow."""
 EQUALITY_MASKS = (EQUAL, LESS | GREATER)
+COMPARED_PROCESS_IDENTITY = -10_000
+"""The first identity of the variables that a comparison of optional processes quantifies over."""
 MAX_FACT_TYPES, MAX_CLAUSES = 64, 200_000_000
 """The limits of the search. Each pair of fact types has frames, and each possible clause takes a byte of memory."""
 
 Truths = NDArray[np.bool_]
+Scalar = TypeVar("Scalar", bound=np.generic)
 
 
 @dataclass(frozen=True)
@@ -111,7 +118,7 @@ class Frame:
         first, *others = (fact.select_rows(tables) for fact in self.facts)
         rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
-            rows = _deduplicate_rows(rows)
+            rows = deduplicate_rows(rows)
         rows = np.concatenate((rows, np.broadcast_to(constants, (len(rows), len(constants)))), axis=1)
         ordering = 1 << (np.sign(rows[:, left] - rows[:, right]) + 1)
         is_false: Truths = (ordering & ways) == 0
@@ -124,6 +131,11 @@ class Frame:
         ways = literal.ways if holds else ANY_ORDERING - literal.ways
         if right == Constant(True, BOOL):
             return left if ways == EQUAL else Not(left)
+        if is_process(left):
+            identities = count(COMPARED_PROCESS_IDENTITY - 2 * at, -1)
+            return compare_processes(
+                COMPARISONS[ways], left, right, NOWHERE, lambda word, of: Local(next(identities), word.text, of)
+            )
         return Compare(COMPARISONS[ways], left, right)
 
 
@@ -131,7 +143,7 @@ DEDUPLICATION_MIN_ROWS = 256
 """The number of rows above which removing duplicates pays off."""
 
 
-def _deduplicate_rows(rows: Table) -> Table:
+def deduplicate_rows(rows: NDArray[Scalar]) -> NDArray[Scalar]:
     whole = np.ascontiguousarray(rows).view(f"V{rows.shape[1] * rows.itemsize}")
     return np.unique(whole).view(rows.dtype).reshape(-1, rows.shape[1])
 
@@ -232,7 +244,7 @@ def _make_frame(
         are_stored = all(isinstance(columns[at], Local | Read) and at not in fixed for at in (left, right))
         if are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
             is_plain = isinstance(item, ProcessType) and isinstance(other, ProcessType)
-            every = COMPARISONS if comparison_sort(item) == WIDE or (is_plain and item in ordered) else EQUALITY_MASKS
+            every = COMPARISONS if comparison_sort(item) == WIDE or process_in(item) in ordered else EQUALITY_MASKS
             literals += [Literal(left, right, ways, is_plain) for ways in every]
     return Frame(facts, joined, tuple(constants), tuple(literals))
 

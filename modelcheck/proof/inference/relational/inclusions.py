@@ -27,12 +27,13 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     encode_table_value,
     has_value,
     hash_rows,
+    is_process,
 )
 from oneleader.modelcheck.proof.inference.relational.frames import Truths
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Protocol, Quantifier, Read, Send
-from oneleader.spec.types import BoolType, EnumType, OptionType, ProcessType, is_number
+from oneleader.spec.types import BoolType, EnumType, OptionType, is_number
 
 Ties = tuple[tuple[int, int], ...]
 """Pairs of a subject's column and a witness's column, by index, that are equal."""
@@ -93,12 +94,8 @@ def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
         return False
     if subject.form is Form.MEMBER:
         return subject.of == statement.variable and trigger.sender in walk_nodes(statement.value)
-    is_stored = statement.value in (trigger.sender, *trigger.parameters) and _is_process(statement.value)
+    is_stored = statement.value in (trigger.sender, *trigger.parameters) and is_process(statement.value)
     return subject.form is Form.PROCESS and subject.of == effect.handler.kind and is_stored
-
-
-def _is_process(column: Expression) -> bool:
-    return isinstance(column.type.of if isinstance(column.type, OptionType) else column.type, ProcessType)
 
 
 class _InclusionSearch:
@@ -116,8 +113,8 @@ class _InclusionSearch:
 
     def _list_first_columns(self) -> list[int]:
         """Return the subject's columns that may name the process behind the witness."""
-        if self.subject.form is Form.MESSAGE:  # The receiver of a reply, or a field that names it.
-            return [0] if self.witness.form is Form.LED else list(range(1, len(self.subject.columns)))
+        if self.subject.form is Form.MESSAGE:  # A leader sends or is named. A requester receives or is named.
+            return [0 if self.witness.form is Form.LED else 1, *range(2, len(self.subject.columns))]
         if self.subject.form is Form.MEMBER:
             return [0]
         assigned = {effect.statement.variable for effect in self.causes if isinstance(effect.statement, Assign)}
@@ -168,7 +165,7 @@ class _InclusionSearch:
             for source, column in enumerate(self.subject.columns):
                 is_unused = all(source != tied for tied, _ in ties)
                 is_comparable = comparison_sort(column.type) == comparison_sort(target.type)
-                if is_unused and is_comparable and (_is_process(column) or is_number(column.type)):
+                if is_unused and is_comparable and (is_process(column) or is_number(column.type)):
                     yield from self._extend((*ties, (source, at)), at + 1, valid)
 
     def _replaces(self, stronger: Inclusion, weaker: Inclusion) -> bool:
@@ -180,7 +177,7 @@ class _InclusionSearch:
         if not extra or not set(weaker.ties) < set(stronger.ties):
             return False
         numbers = [tie for tie in weaker.ties if is_number(self.witness.columns[tie[1]].type)]
-        adds_processes = all(_is_process(self.witness.columns[other]) for _, other in extra)
+        adds_processes = all(is_process(self.witness.columns[other]) for _, other in extra)
         return set(stronger.premises) <= set(weaker.premises) and (adds_processes or not numbers)
 
 

@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     Tables,
     comparison_sort,
     everyone,
+    is_process,
     list_fact_types,
 )
 from oneleader.spec.lint import walk_nodes
@@ -261,12 +262,13 @@ def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists:
 
 def has_paxos_acceptors(protocol: Protocol) -> bool:
     """Return whether a handler stores a message's number and value and sends a reply that counts to a quorum."""
-    gathered = {message for count in _find_quorum_sets(protocol) for message in count.messages}
+    gathered = {message for count in find_quorum_sets(protocol) for message in count.messages}
     for handler in protocol.handlers:
         if isinstance(handler.event, OnMessage):
             parts = list(walk_nodes(handler.body))
             kept = (node.value for node in parts if isinstance(node, Assign) and node.value in handler.event.parameters)
-            sorts = {comparison_sort(node.type) for node in kept} - {None}
+            # A process that is stored with a number is part of a ballot, not a value.
+            sorts = {comparison_sort(node.type) for node in kept if not is_process(node)} - {None}
             if {WIDE} < sorts and any(
                 isinstance(node, Send | Broadcast) and node.message in gathered for node in parts
             ):
@@ -277,7 +279,7 @@ def has_paxos_acceptors(protocol: Protocol) -> bool:
 # Quorums -------------------------------------------------------------------------------------------------------------
 
 
-def _find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
+def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
     systems = {node.name for node in protocol.definitions if is_set_predicate(node)}
     counts = []
     for call in walk_nodes((protocol.handlers, protocol.procedures)):
@@ -300,7 +302,7 @@ def _find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
 
 def iter_quorum_reached_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     """Yield lemmas stating that a collected set is a quorum once its process has set some variable."""
-    for count, fact in product(_find_quorum_sets(protocol), list_fact_types(protocol)):
+    for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if fact.form is not Form.PROCESS or fact.of != count.kind:
             continue
         enough = Apply(count.definition, None, (Read(fact.bound[0], count.variable, count.of),), BOOL)
@@ -331,7 +333,7 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
         Compare(Comparison.LESS, number, newer.columns[origin.number]),
         _make_inequality(value, newer.columns[origin.value]),
     ]
-    for count in _find_quorum_sets(protocol):
+    for count in find_quorum_sets(protocol):
         member = Local(UNBOUND_IDENTITY, "m", count.of.of)
         for answered, held in product(
             _iter_answer_conditions(protocol, count, member, older, number), _find_guard_variables(protocol, count)
@@ -373,7 +375,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
     """Yield lemmas stating that a process's value comes from a message that a quorum has answered."""
     source = list_fact_types(protocol, 1)[origin.fact]
     number, value = source.columns[origin.number], source.columns[origin.value]
-    for count, fact in product(_find_quorum_sets(protocol), list_fact_types(protocol)):
+    for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if source.form is not Form.MESSAGE or fact.form is not Form.PROCESS:
             continue
         member = Local(UNBOUND_IDENTITY, "m", count.of.of)
@@ -401,7 +403,7 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
     They state that a quorum has reached the message's number, and that every collected process has answered.
     """
     source = list_fact_types(protocol)[origin.fact]
-    for count in _find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
+    for count in find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
         member, number = Local(UNBOUND_IDENTITY, "m", count.of.of), source.columns[origin.number]
         for held in _find_guard_variables(protocol, count):
             enough = _make_quorum_condition(

@@ -36,10 +36,17 @@ class MinimalClauses:
         self._weaker, self._stronger = self._weaker[differ], self._stronger[differ]
         self._clauses: Places | None = None
         self._learned: bytes | None = None
+        self._pending: list[Tables] = []
 
     def learn(self, tables: Tables) -> None:
-        """Discard the clauses that the states in `tables` refute."""
-        false = self._false_in(tables)
+        """Discard the clauses that the states in `tables` refute. The work is deferred, as many frames go unused."""
+        self._pending.append(tables)
+
+    def _learn_pending(self) -> None:
+        if not self._pending:
+            return
+        false = np.concatenate([self._false_in(tables) for tables in self._pending])
+        self._pending = []
         if self._clauses is not None and not len(self._find_refuted(false)):
             return
         packed = np.ascontiguousarray(np.packbits(false, axis=1))
@@ -53,6 +60,7 @@ class MinimalClauses:
     @property
     def learned(self) -> bytes:
         """The compressed record of refuted clauses, for checkpoints."""
+        self._learn_pending()
         if self._learned is None:
             self._learned = zlib.compress(np.packbits(self._refuted).tobytes(), 1)
         return self._learned
@@ -60,10 +68,11 @@ class MinimalClauses:
     def restore_learned(self, learned: bytes) -> None:
         bits = np.unpackbits(np.frombuffer(zlib.decompress(learned), dtype=np.uint8), count=self._refuted.size)
         self._refuted = bits.astype(np.bool_).reshape(self._refuted.shape)
-        self._clauses, self._learned = None, learned
+        self._clauses, self._learned, self._pending = None, learned, []
 
     def holds(self, clause: Clause) -> bool:
         """Return whether no state has refuted the clause."""
+        self._learn_pending()
         filled = [*clause.literals, *[len(self.frame.literals)] * 2][:3]
         at = next(at for at, index in enumerate(filled) if index in self._plain)
         (plain,) = np.flatnonzero(self._plain == filled.pop(at))
@@ -71,6 +80,7 @@ class MinimalClauses:
 
     def find_excluding_clauses(self, tables: Tables, most: int) -> list[Clause]:
         """Return up to `most` clauses that are false in a state, shortest first, then by fewest values compared."""
+        self._learn_pending()
         count = len(self.frame.literals)
         triples = self._find_refuted(self._false_in(tables))[:most].tolist()
         return [Clause(self.frame, tuple(sorted(at for at in three if at < count))) for three in triples]

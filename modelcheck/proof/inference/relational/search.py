@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, checkpoint_periodically, compute_cached, digest_key
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
@@ -16,6 +15,7 @@ from oneleader.modelcheck.proof.inference.deadline import Deadline
 from oneleader.modelcheck.proof.inference.relational import lemmas
 from oneleader.modelcheck.proof.inference.relational.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.relational.chain import BackwardSearch, ProgressCallback, RelationalCheckpoint
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
 from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_constant_lemmas, iter_quorum_lemmas
 from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
 from oneleader.modelcheck.proof.inference.relational.frames import build_frames
@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.inference.relational.inclusions import find_incl
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
 from oneleader.modelcheck.proof.inference.relational.pair_tokens import make_token_bound, reduce_pair_token
-from oneleader.modelcheck.proof.inference.relational.queries import Goal, InvariantPart, WorldQueries
+from oneleader.modelcheck.proof.inference.relational.queries import Goal, InvariantPart, ProofGoal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models
 from oneleader.modelcheck.proof.parallel import map_distributed
@@ -33,11 +33,11 @@ from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUOR
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Expression, LeaderQuantification, Protocol
 
-SIZES = (3, 1, 4)
+FIRST_SIZE, SINGLE_PROCESS, LARGER_SIZE = 3, 1, 4
 """The sizes of the small worlds, in order.
 
-Size 1 is included because a single process sends no messages. Queries take four times as long at size 4, so it comes
-last, when few remain.
+A single process is special because it sends no messages. Each further process makes queries four times as slow, so an
+election gets a larger world only for the clauses that fail there.
 """
 MIN_LARGEST_NUMBER = 4
 """A small world has the numbers up to the largest that was sampled, but at least up to this one if `Effort` allows."""
@@ -71,117 +71,125 @@ class RelationalInvariant:
     needs: Mapping[tuple[str, InvariantPart], tuple[InvariantPart, ...]]
 
 
-def infer_relational_invariant(
-    settings: Mapping[int, Setting],
-    singletons: frozenset[str],
-    notify: ProgressCallback,
-    until: Deadline,
-    is_enough: Callable[[RelationalInvariant], bool] = lambda _: False,
-) -> RelationalInvariant | None:
-    """Infer a relational invariant.
+@dataclass(frozen=True)
+class _Stage:
+    """The size of a small world, and the goals that need no proof in it."""
+
+    size: int
+    exempt: frozenset[ProofGoal]
+
+
+class RelationalSearch:
+    """The search for a relational invariant. Creating it samples states and generates the candidates.
 
     Args:
         settings: The setting for each size. It must be untimed, with a monotonic message set as its network.
         singletons: The kinds that have exactly one process.
         notify: Receives progress messages.
         until: The deadline of the search.
-        is_enough: Returns true to accept an election's invariant without checking it in the largest world.
-
-    Returns:
-        The invariant, or None if some property could not be proved.
 
     Raises:
-        UnprovableError: The spec uses a feature that the search does not support.
-        DeadlineExceededError: The deadline has passed.
+        UnprovableError: The spec uses a feature that the search does not support. The methods also raise this.
+        DeadlineExceededError: The deadline has passed. The methods also raise this.
     """
-    original = settings[SIZES[0]].protocol
-    is_consensus = lemmas.has_paxos_acceptors(original)
-    reduced = None if is_consensus else reduce_pair_token(original)
-    if reduced is not None:
-        settings = {size: replace(setting, protocol=reduced) for size, setting in settings.items()}
-    first = settings[SIZES[0]]
-    protocol = first.protocol
-    effort = CONSENSUS_EFFORT if is_consensus else ELECTION_EFFORT
-    frames = build_frames(protocol)
-    by_size = _sample_states(settings, effort.steps_by_size)
-    samples = [
-        item
-        for group in by_size.values()
-        for item in group
-        if all(abs(number) < TABLE_NUMBER_LIMIT for number in item.numbers)
-    ]
-    tables = build_tables(protocol, samples)
-    candidates = _generate_lemmas(protocol, samples, tables, effort)
-    names = [item.name for item in list_state_properties(first) if item.name != MINORITY_CANNOT_ELECT]
-    if reduced is not None:
-        frames = tuple(frame for frame in frames if all(fact.form is not Form.LED for fact in frame.facts))
-        candidates = [item for item in candidates if not _mentions_past_leaders(item.expression)]
-        candidates.append(make_token_bound(original, reduced))
-        names.remove(ONE_LEADER_PER_TOKEN)
-    smallest = {frame: MinimalClauses(frame) for frame in frames}
-    for item in smallest.values():
-        until.check()
-        item.learn(tables)
-    tried: list[InvariantPart] = [*candidates, *names]
-    notify(
-        f"sampled {len(samples)} states for {len(smallest)} clause templates; {len(tried) - len(names)} candidate "
-        "lemmas"
-    )
-    goals = [item.name for item in list_state_goals(first) if item.name in names] + [
-        item.name for item in list_step_goals(first)
-    ]
-    numbered = {item: at - len(tried) for at, item in enumerate(tried)}
-    chain = BackwardSearch(smallest, numbered, [*map(Goal, goals), Goal(FAILURE)], until, notify)
-    cache_key, among = digest_key(("facts", settings, singletons, tuple(smallest), tried)), (*smallest, *tried)
 
-    def build_world(size: int) -> WorldQueries:
-        sampled = max((number for sample in by_size[size] for number in sample.numbers), default=0)
-        largest = min(max(sampled, MIN_LARGEST_NUMBER), effort.largest_number)
-        return WorldQueries(SmallWorld(abstract_quorums(settings[size], singletons), largest))
+    def __init__(
+        self, settings: Mapping[int, Setting], singletons: frozenset[str], notify: ProgressCallback, until: Deadline
+    ) -> None:
+        original = settings[FIRST_SIZE].protocol
+        self._is_consensus = lemmas.has_paxos_acceptors(original)
+        reduced = None if self._is_consensus else reduce_pair_token(original)
+        if reduced is not None:
+            settings = {size: replace(setting, protocol=reduced) for size, setting in settings.items()}
+        self._settings, self._singletons = settings, singletons
+        self._effort = CONSENSUS_EFFORT if self._is_consensus else ELECTION_EFFORT
+        first = settings[FIRST_SIZE]
+        frames = build_frames(first.protocol)
+        self._samples = _sample_states(settings, self._effort.steps_by_size)
+        samples = [
+            item
+            for group in self._samples.values()
+            for item in group
+            if all(abs(number) < TABLE_NUMBER_LIMIT for number in item.numbers)
+        ]
+        tables = build_tables(first.protocol, samples)
+        candidates = _generate_lemmas(first.protocol, samples, tables, self._effort)
+        names = [item.name for item in list_state_properties(first) if item.name != MINORITY_CANNOT_ELECT]
+        if reduced is not None:
+            frames = tuple(frame for frame in frames if all(fact.form is not Form.LED for fact in frame.facts))
+            candidates = [item for item in candidates if not _mentions_past_leaders(item.expression)]
+            candidates.append(make_token_bound(original, reduced))
+            names.remove(ONE_LEADER_PER_TOKEN)
+        smallest = {frame: MinimalClauses(frame) for frame in frames}
+        for item in smallest.values():
+            item.learn(tables)
+        notify(f"sampled {len(samples)} reachable states to rule out candidate clauses")
+        tried: list[InvariantPart] = [*candidates, *names]
+        goals = [item.name for item in list_state_goals(first) if item.name in names]
+        goals += [*(item.name for item in list_step_goals(first)), FAILURE]
+        numbered = {item: at - len(tried) for at, item in enumerate(tried)}
+        self._chain = BackwardSearch(smallest, [tables], numbered, list(map(Goal, goals)), until, notify)
+        self._cache_key, self._shared = digest_key(("facts", settings, singletons, frames, tried)), (*frames, *tried)
+        self._stages: list[_Stage] = []
 
-    entry = CacheEntry[RelationalCheckpoint]((cache_key, "so far"), among)
+    def find_invariant(self) -> RelationalInvariant | None:
+        """Return an invariant that is inductive in the small worlds, or None if some property could not be proved."""
+        sizes = [FIRST_SIZE, SINGLE_PROCESS, *([LARGER_SIZE] if self._is_consensus else [])]
+        return self._search([_Stage(size, frozenset()) for size in sizes], drops_redundant=not self._is_consensus)
 
-    def search_worlds(sizes: Sequence[int], *, drops_redundant: bool) -> RelationalInvariant | None:
-        remaining = [size for size in sizes if size in settings][len(chain.worlds) :]
-        if not _run_backward_search(chain, ((size, build_world(size)) for size in remaining), entry):
-            return None
-        if drops_redundant:
-            chain.drop_redundant_parts()
-        result = _build_result(chain)
-        notify(f"{chain.states} states examined; {len(result.parts)} clauses are needed")
-        return result
+    def repair_invariant(
+        self, invariant: RelationalInvariant, size: int, failed: Collection[ProofGoal]
+    ) -> RelationalInvariant | None:
+        """Continue the search until the `failed` parts, or those that replace them, are also inductive at `size`."""
+        exempt = frozenset((*invariant.parts, *self._chain.goals)) - frozenset(failed)
+        return self._search([_Stage(size, exempt)], drops_redundant=False)
 
-    if not is_consensus:
-        search_small_worlds = partial(search_worlds, SIZES[:-1], drops_redundant=True)
-        early = compute_cached((cache_key, "small worlds"), search_small_worlds, among=among)
-        if early is None or is_enough(early):
-            return early
-    return compute_cached(cache_key, partial(search_worlds, SIZES, drops_redundant=False), among=among)
+    def _search(self, stages: Sequence[_Stage], *, drops_redundant: bool) -> RelationalInvariant | None:
+        self._stages += [stage for stage in stages if stage.size in self._settings]
+        entry = CacheEntry[RelationalCheckpoint]((self._cache_key, "so far"), self._shared)
+
+        def run_remaining_stages() -> RelationalInvariant | None:
+            if not all(self._run_stage(stage, entry) for stage in self._stages[len(self._chain.worlds) :]):
+                return None
+            if drops_redundant:
+                self._chain.drop_redundant_parts()
+            result = _build_result(self._chain)
+            self._chain.tell(f"found a candidate invariant with {len(result.parts)} clauses")
+            return result
+
+        sizes = [stage.size for stage in self._stages]
+        return compute_cached((self._cache_key, sizes), run_remaining_stages, among=self._shared)
+
+    def _run_stage(self, stage: _Stage, entry: CacheEntry[RelationalCheckpoint]) -> bool:
+        """Add a world and prove the goals in it, unless a checkpoint is past it. Return whether all were proved."""
+        chain = self._chain
+        sampled = max((number for sample in self._samples[stage.size] for number in sample.numbers), default=0)
+        largest = min(max(sampled, MIN_LARGEST_NUMBER), self._effort.largest_number)
+        setting = abstract_quorums(self._settings[stage.size], self._singletons)
+        chain.add(WorldQueries(SmallWorld(setting, largest)), stage.exempt)
+        for checkpoint in entry.found:
+            if len(chain.worlds) < len(checkpoint.exempt):
+                return True
+            if len(chain.worlds) == len(checkpoint.exempt):
+                chain.restore_checkpoint(checkpoint)
+        with checkpoint_periodically(entry, chain.make_checkpoint) as reached:
+            unproved = chain.prove_goals(reached)
+        if unproved is not None:
+            chain.tell(f"this search found no clauses that preserve {unproved.name}")
+            return False
+        if stage.size != SINGLE_PROCESS:
+            chain.minimize_hypotheses()
+        return True
+
+
+def is_relational(protocol: Protocol) -> bool:
+    """Return whether the search is meant for a protocol: an election that counts votes, or one that resembles Paxos."""
+    counts_votes = bool(list_collected_messages(protocol) or lemmas.find_quorum_sets(protocol))
+    return (protocol.leader is not None and counts_votes) or lemmas.has_paxos_acceptors(protocol)
 
 
 def _mentions_past_leaders(expression: Expression) -> bool:
     return any(isinstance(part, LeaderQuantification) for part in walk_nodes(expression))
-
-
-def _run_backward_search(
-    chain: BackwardSearch, worlds: Iterable[tuple[int, WorldQueries]], entry: CacheEntry[RelationalCheckpoint]
-) -> bool:
-    """Add each world, given with its size, and prove the goals in it. Return whether all goals were proved."""
-    for size, world in worlds:
-        chain.add(world)
-        for before in entry.found:
-            if len(chain.worlds) == before.worlds:
-                chain.restore_checkpoint(before)
-        if any(len(chain.worlds) < before.worlds for before in entry.found):
-            continue
-        with checkpoint_periodically(entry, chain.make_checkpoint) as reached:
-            unproved = chain.prove_goals(reached)
-        if unproved is not None:
-            chain.tell(f"{chain.states} states examined; no clause preserves {unproved.name}")
-            return False
-        if size != SIZES[1]:
-            chain.minimize_hypotheses()
-    return True
 
 
 def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, int]) -> dict[int, list[Sample]]:

@@ -1,9 +1,11 @@
 """The relational search derives its vocabulary from an election's handlers, and proves elections without hints."""
 
+from dataclasses import replace
 from functools import cache
 
 import pytest
 
+from bench.generality import generate_variant
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
@@ -11,7 +13,7 @@ from oneleader.modelcheck.proof.inference.relational.derived_facts import list_a
 from oneleader.modelcheck.proof.inference.relational.fact import build_tables
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
-from oneleader.modelcheck.proof.inference.relational.search import infer_relational_invariant
+from oneleader.modelcheck.proof.inference.relational.search import RelationalSearch
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import evaluate
@@ -87,7 +89,7 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["ceph", "kraft", "zen2", pytest.param("request_id", marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize("name", ["ceph", "kraft", "omnipaxos", "rabbitmq_ra", "request_id", "zen2"])
 def test_ported_election_is_proved_for_any_size(name):
     assert prove(load_election(name), PATIENT, lambda _: None).proved
 
@@ -99,6 +101,19 @@ def test_election_with_learners_is_proved_for_a_fixed_size():
         (3, True, False),
         (None, False, True),
     ]
+
+
+@pytest.mark.slow
+def test_election_that_needs_a_clause_with_four_literals_is_proved():
+    resigning = "    granted := {self}\n    broadcast vote_request(epoch, true)\n\nleader"
+    harmless_vote = resigning.replace("\n", "\n    send vote_response(epoch, false, true) to self\n", 1)
+    assert prove(load_election("kraft", (resigning, harmless_vote)), PATIENT, lambda _: None).proved
+
+
+@pytest.mark.slow
+def test_invariant_that_fails_only_at_five_nodes_is_repaired():
+    protocol = check(Source("variant.elect", generate_variant(63).text))[0]
+    assert prove(protocol, replace(PATIENT, sizes=(5,)), lambda _: None).proved
 
 
 @pytest.mark.slow
@@ -123,4 +138,4 @@ def test_election_with_a_pair_token_is_proved():
 def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
     protocol = load_election(name, (right, wrong))
     settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
-    assert infer_relational_invariant(settings, frozenset(), lambda _: None, NO_DEADLINE) is None
+    assert RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant() is None

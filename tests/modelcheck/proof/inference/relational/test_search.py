@@ -4,7 +4,7 @@ import pytest
 
 from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors, iter_ownership_lemmas
-from oneleader.modelcheck.proof.inference.relational.search import infer_relational_invariant
+from oneleader.modelcheck.proof.inference.relational.search import RelationalSearch
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import evaluate
@@ -19,9 +19,8 @@ PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 def found_in(text):
     protocol = check(Source("changed.elect", text))[0]
-    return infer_relational_invariant(
-        {size: make_untimed_setting(protocol, size) for size in (1, 3)}, frozenset(), lambda _: None, NO_DEADLINE
-    )
+    settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
+    return RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant()
 
 
 def test_relational_search_applies_only_to_value_passing_specs():

@@ -1,5 +1,7 @@
 """The relational search prints clauses about records and lists, and gives way on specs that it cannot handle."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from oneleader.modelcheck.proof import prove
@@ -46,19 +48,13 @@ def test_clauses_about_compound_fields_are_printed_as_valid_text(variable_type, 
     assert [show(claim.expression) for claim in parsed] == [show(clause.expression) for clause in printed]
 
 
-@pytest.mark.parametrize("is_tried_early", [False, True])
-def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(monkeypatch, is_tried_early):
+def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(monkeypatch):
     protocol = make_election("ballot", "(0, none)", guard="late(data)", extra="define late(b: ballot): b.round > 0")
     frame = build_frames(protocol)[0]
     at = next(at for at in range(len(frame.literals)) if "late" in show(frame.literal_expression(at)))
     invariant = RelationalInvariant((Clause(frame, (at,)),), {})
 
-    def infer(*arguments):
-        if is_tried_early:
-            arguments[-1](invariant)
-        return invariant
-
-    monkeypatch.setattr(prove, "infer_relational_invariant", infer)
+    monkeypatch.setattr(prove, "RelationalSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
     assert prove._prove_relationally(protocol, prove.ProofOptions((3,)), assumptions, lambda _: None) is None
 
