@@ -8,8 +8,9 @@ A run may be able to avoid the steady states forever. Such runs are a question f
 assumptions constrain the choices.
 
 Symmetry reduction is off, because a condition that moves from one process to another does not stay true of either. No
-inputs occur in a steady state. A timed model uses the assumptions of `recovers ... within` (see
-`modelcheck.liveness.bounded_response_model`), and an SCC in which no time can pass is not a steady state.
+inputs occur in a steady state, except those that `fair_actions` turns into timers. A timed model uses the assumptions
+of `recovers ... within` (see `modelcheck.liveness.bounded_response_model`), and an SCC in which no time can pass is not
+a steady state.
 """
 
 from __future__ import annotations
