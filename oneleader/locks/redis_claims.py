@@ -70,7 +70,8 @@ class RedisRecord:
 @functools.cache
 def _warn_once_about_persistence(server: Address) -> None:
     log.warning(
-        "Redis at %s may lose claims when it restarts, and a job may then run again. Set `appendonly yes` and "
-        "`appendfsync always` to avoid this",
+        "Redis at %s may lose claims when it restarts, and a job may then run again. To avoid this, set "
+        "`appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`, and let the client run "
+        "`CONFIG GET`",
         server,
     )

@@ -78,7 +78,8 @@ EVICTS = (
 )
 FORGETS = (
     "Redis at %s may lose the lock when it restarts, so no lock is granted for one lease duration after a "
-    "restart. Set `appendonly yes` and `appendfsync always` to avoid this"
+    "restart. To avoid this, set `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no`, and let "
+    "the client run `CONFIG GET`"
 )
 
 
