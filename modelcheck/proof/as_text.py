@@ -98,7 +98,7 @@ def _list_proved(proof: Proof) -> Iterator[str]:
 
 
 def _list_recovery(proved: Sequence[tuple[str, int | None]]) -> list[str]:
-    meaning = "Each outcome above is possible from every reachable state, but the proof sets no deadline."
+    meaning = "Recovery is possible from every reachable state, but the proof does not say how long it takes."
     return [*describe_recovery(proved), meaning] if proved else []
 
 

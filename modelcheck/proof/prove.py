@@ -199,7 +199,7 @@ def _prove_relationally(protocol: Protocol, wanted: ProofOptions, under: Assumpt
     # On other networks, the message that a vote or a value came from soon disappears.
     if protocol.timed or not under.network.is_growing_set or not is_relational(protocol):
         return None
-    notify("searching for an inductive invariant that tracks the origin of values and votes")
+    notify("searching for an inductive invariant that relates messages to the state of the nodes")
     halfway = deadline_after((wanted.until.at - time.monotonic()) / 2)
     trials: list[Proof] = []
     with suppress(DeadlineExceededError, UnprovableError, SpecError):

@@ -106,6 +106,7 @@ def _add_lemmas(proof: Proof, wanted: ProofOptions, notify: Tell) -> Proof | Non
         clauses = (*proof.clauses, *(lemma.name for lemma in lemmas))
         extended = replace(proof, protocol=append_clauses(proof.protocol, added), clauses=clauses)
         settings = {size.size: extended.setting(size.size) for size in proof.sizes if size.proved}
+        notify(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
         proofs = discharge(settings, clauses, wanted.seconds, wanted.processes, notify, earlier=proof.sizes)
         results = {size.size: size for size in proofs}
         if all(size.proved for size in results.values()):

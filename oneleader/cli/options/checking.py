@@ -72,7 +72,7 @@ class CheckOptions:
         str | None,
         Option(
             "Use these fairness assumptions instead of the spec's, for example 'eventually calm, weak delivery, "
-            "weak timeout' or 'none'.",
+            "weak timeout' (faults eventually stop, and deliveries and timeouts are weakly fair) or 'none'.",
             metavar="LIST",
             shown="the spec's assumptions",
         ),
@@ -97,13 +97,14 @@ class CheckOptions:
         ),
     ] = ()
     reduce_after: Annotated[
-        int | None, Option("Switch to partial-order reduction after this many states.", metavar="N", shown="500000")
+        int | None,
+        Option("Delay partial-order reduction until this many states are found.", metavar="N", shown="500000"),
     ] = None
     hash_compaction: Annotated[
         bool,
         Option(
-            "Store only an 8-byte hash of each state. This saves memory, but can miss a state; the verdict gives "
-            "the probability."
+            "Store only an 8-byte hash of each state. This saves memory, but can miss a state. The verdict gives "
+            "the probability that a state was missed."
         ),
     ] = False
     memory: Annotated[

@@ -23,11 +23,11 @@ from oneleader.cli.options.shared import (
 
 @dataclass(frozen=True)
 class ProveOptions:
-    """Prove safety and recovery for any number of nodes.
+    """Prove safety for any number of nodes.
 
-    Recovery means that a quorum can always elect a leader. The command infers an inductive invariant, so the proof has
-    no bound on terms, steps or messages. It also tries to prove the spec's `recovers` properties. The exit status
-    depends only on safety: 0 proved, 1 violated, 2 bad input, 3 unknown.
+    The command infers an inductive invariant, so the proof has no bound on terms, steps or messages. It then tries to
+    prove recovery: from every reachable state, a quorum can elect a leader, and the goal of each `recovers` property
+    can be reached. The exit status depends only on safety: 0 proved, 1 violated, 2 bad input, 3 unknown.
 
     Examples:
       oneleader prove raft --out certificate
@@ -54,7 +54,7 @@ class ProveOptions:
     search: Annotated[
         bool,
         Option(
-            "Search for an inductive invariant. With --no-search, the spec's own clauses must be inductive.",
+            "Search for an inductive invariant. With --no-search, the spec's own invariants must be inductive.",
             ("--search/--no-search",),
         ),
     ] = True
@@ -81,7 +81,7 @@ class ProveOptions:
         Path | None,
         Option("Write the inferred invariant to this file, in the spec language.", metavar="FILE", shown="not written"),
     ] = None
-    keep_cnf: Annotated[bool, Option("Also store the refuted SAT formulas in the certificate, in DIMACS format.")] = (
+    keep_cnf: Annotated[bool, Option("Also store the proof's SAT formulas in the certificate, in DIMACS format.")] = (
         False
     )
     verbose: Annotated[

@@ -99,7 +99,7 @@ def _format_safety(elector: Elector, analysis: Analysis) -> Iterator[str]:
             yield f"    for as long as the old leader is cut off, and up to {_format_bound(analysis.overlap)} more"
     if analysis.safe_duration is not None:
         argument = f"{elector.option} {format_argument(analysis.safe_duration)}"
-        yield f"    a lease of {format_duration(analysis.safe_duration)} is long enough: {argument}"
+        yield f"    a lease of {format_duration(analysis.safe_duration)} prevents split brain: {argument}"
     yield from (f"    {note}" for note in analysis.split_brain_notes)
 
 

@@ -94,7 +94,7 @@ def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = Non
         unsafe_pause=None,
         failover=None if failover is None else TimeBound(ceil(failover)),
         tolerated_stall=(ceil(fatal_stall / effective.tick) - 1) * effective.tick if fatal_stall > 0 else None,
-        method="times computed from client-go's rules",
+        method="the durations above are calculated from client-go's algorithm",
         failover_note=_explain_timeout(settings) if failover is None else None,
     )
     return _add_verdict(analysis, query, result)
@@ -176,8 +176,8 @@ def _explain_split_brain(settings: Settings, worst: timing.WorstCase) -> Iterato
         yield "cause: an acquisition succeeds late (after a lost reply) and the new leader is then cut off"
         yield "an established leader that is cut off stops in time"
     elif worst.stop_after_partition < worst.lease:
-        yield "cause: a renewal succeeds late (a lost reply is enough) and the leader is then cut off"
-        yield "an established leader that is cut off without such a renewal stops in time"
+        yield "cause: the leader learns late that a renewal succeeded (one lost reply is enough), and is then cut off"
+        yield "if its last renewal was answered promptly, a leader that is cut off stops in time"
     else:
         yield "cause: a leader that is cut off can still be active when its lease expires"
         if settings.retry < SECOND:

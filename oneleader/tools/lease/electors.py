@@ -192,7 +192,7 @@ REDIS = TtlElector(
     library="redis-py's `Lock`",
     server_label="Redis",
     defaults=Settings(30_000, 0, 0, 1_000, 1_000),
-    describe=lambda settings: f"TTL {format_duration(settings.duration)}, renewal period and timeout a third of it",
+    describe=lambda settings: f"TTL {format_duration(settings.duration)}, renewal period and renewal timeout TTL/3",
     spec="redis_lock",
     server="redis",
     bounds="2 clients, 1 redis, last <= 2, channel <= 1",

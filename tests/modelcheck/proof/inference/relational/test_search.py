@@ -81,7 +81,7 @@ def test_search_gives_up_when_numbers_overflow_tables():
 def test_relational_search_is_skipped_on_reliable_network():
     told = []
     prove(changed(("loss, duplication, reordering", "reliable")), ProofOptions((3,), search_seconds=5.0), told.append)
-    assert not any("the origin of values" in line for line in told)
+    assert not any("relates messages" in line for line in told)
 
 
 @pytest.mark.slow
