@@ -209,7 +209,8 @@ def _prove_relationally(protocol: Protocol, wanted: ProofOptions, under: Assumpt
             invariant = search.find_invariant()
         repairs: set[tuple[int, frozenset[ProofGoal]]] = set()
         while invariant is not None:
-            trials.append(proof := _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
+            with enforce_deadline(wanted.until.extend(GRACE_SECONDS)):
+                trials.append(proof := _discharge_relational_invariant(protocol, invariant, wanted, under, notify))
             repair = _choose_repair(proof, invariant)
             if repair is None or repair in repairs or len(repairs) == MAX_REPAIRS:
                 break
