@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
-from oneleader.modelcheck.proof.discharge import NOT_COVERED
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.networks import holds_on_any_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.result import InvariantGap, Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
+from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.proof.solvers import UNDECIDED
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer

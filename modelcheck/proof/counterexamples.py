@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from oneleader.modelcheck.proof.discharge import NOT_COVERED
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations, list_state_goals
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
@@ -20,6 +19,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds
+from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError

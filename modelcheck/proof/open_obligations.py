@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.proof.discharge import (
+from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, render_obligation
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.size_problem import (
     SizeProof,
-    SolverQueue,
     build_size_obligations,
     combine_answers,
     describe_disjoint_quorums,
 )
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, render_obligation
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.solver_queue import SolverQueue
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool
 
 

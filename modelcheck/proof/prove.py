@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
 
-from oneleader.modelcheck.proof.discharge import Needs, SizeProof, describe_disjoint_quorums, discharge, is_hopeless
+from oneleader.modelcheck.proof.discharge import Needs, discharge
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, list_state_goals
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.deadline import (
@@ -57,6 +57,7 @@ from oneleader.modelcheck.proof.scope import (
     make_proof_setting,
     resolve_assumptions,
 )
+from oneleader.modelcheck.proof.size_problem import SizeProof, describe_disjoint_quorums, is_hopeless
 from oneleader.modelcheck.proof.solvers import z3_version
 from oneleader.modelcheck.proof.statements import (
     describe_claims_under,

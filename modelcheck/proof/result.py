@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
-from oneleader.modelcheck.proof.discharge import SizeProof
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.clause_prose import (
     ClauseDeclaration,
@@ -16,6 +15,7 @@ from oneleader.modelcheck.proof.scope import (
     expand_size,
     make_proof_setting,
 )
+from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.proof.statements import (
     describe_claims_under,
     extract_claim_names,

@@ -22,11 +22,12 @@ from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import ProofError, check_refutation, read_drup, write_dimacs
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
 from oneleader.modelcheck.proof.certificate.write import digest, iter_propositional_goals
-from oneleader.modelcheck.proof.discharge import ObligationFile, discharge, render_obligation_files
+from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY
+from oneleader.modelcheck.proof.size_problem import ObligationFile, render_obligation_files
 from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_proofs, cvc5_version
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text

@@ -29,7 +29,6 @@ from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
-from oneleader.modelcheck.proof.discharge import ObligationResult, SizeProof, build_size_obligations
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.parallel import map_forked
@@ -38,6 +37,7 @@ from oneleader.modelcheck.proof.recovery.extend import instantiate
 from oneleader.modelcheck.proof.recovery.goals import write_queries
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
+from oneleader.modelcheck.proof.size_problem import ObligationResult, SizeProof, build_size_obligations
 from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json

@@ -113,7 +113,7 @@ def test_hypotheses_used_by_solver_suffice() -> None:
 
 @pytest.mark.slow
 def test_goal_is_retried_after_guided_attempt_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("oneleader.modelcheck.proof.discharge.GUIDED_SECONDS", 0.001)
+    monkeypatch.setattr("oneleader.modelcheck.proof.size_solver.GUIDED_SECONDS", 0.001)
     protocol = check(Source("passed_on.elect", PASSED_ON))[0]
     settings = {size: questions(protocol, size).setting for size in (2, 3)}
     clauses = tuple(one.name for one in protocol.properties if one.kind.value in ("safety", "invariant"))

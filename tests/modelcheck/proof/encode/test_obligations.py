@@ -2,13 +2,13 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.discharge import render_obligation_files
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations
 from oneleader.modelcheck.proof.encode.smtlib import Text, format_sexpr, share_subexpressions
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.size_problem import render_obligation_files
 from oneleader.modelcheck.proof.solvers import ANSWERS, cvc5_answers, z3_answers
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

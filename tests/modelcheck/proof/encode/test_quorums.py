@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.proof.discharge import SizeProof
 from oneleader.modelcheck.proof.encode import quorums
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.proof.solvers import z3_answer
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

@@ -1,7 +1,7 @@
 """What says of two messages that there is a quorum, or none, has too many instances to be written out."""
 
-from oneleader.modelcheck.proof.discharge import render_obligation_files
 from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.size_problem import render_obligation_files
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.inference.relational.kept_value import TEXT

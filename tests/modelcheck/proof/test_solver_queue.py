@@ -1,4 +1,4 @@
-"""Where a solver is asked."""
+"""Solver queries on a cluster."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from oneleader.modelcheck.base.ray_cluster import ClusterError
-from oneleader.modelcheck.proof import discharge
+from oneleader.modelcheck.proof import solver_queue
 
 
 def test_worker_with_different_z3_version_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     with ThreadPoolExecutor(1) as pool:
 
         def elsewhere(*call):
-            monkeypatch.setattr(discharge, "z3_version", lambda: "z3 1.0")
+            monkeypatch.setattr(solver_queue, "z3_version", lambda: "z3 1.0")
             return pool.submit(*call)
 
-        monkeypatch.setattr(discharge, "is_on_a_cluster", lambda: True)
-        monkeypatch.setattr(discharge, "submit_to_cluster", elsewhere)
+        monkeypatch.setattr(solver_queue, "is_on_a_cluster", lambda: True)
+        monkeypatch.setattr(solver_queue, "submit_to_cluster", elsewhere)
         with pytest.raises(ClusterError, match=r"a machine in the cluster has z3 1\.0"):
-            discharge.SolverQueue(pool, 1.0)("(check-sat)").result()
+            solver_queue.SolverQueue(pool, 1.0)("(check-sat)").result()

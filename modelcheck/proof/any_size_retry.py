@@ -1,0 +1,112 @@
+"""Retry the goals that are open for any number of processes, guided by the unsat cores of the fixed sizes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
+from oneleader.modelcheck.proof.encode.obligations import (
+    EVERYWHERE_SUFFIX,
+    Obligation,
+    Uses,
+)
+from oneleader.modelcheck.proof.inference.deadline import Deadline, DeadlineExceededError, deadline_after
+from oneleader.modelcheck.proof.size_problem import (
+    SizeProblem,
+    SizeProof,
+)
+from oneleader.modelcheck.proof.size_solver import (
+    GUIDED_SECONDS,
+    QUICK_QUERY_SECONDS,
+    is_proved_from,
+    prove_size,
+    solve_obligations,
+)
+from oneleader.modelcheck.proof.solver_queue import SolverQueue
+from oneleader.modelcheck.proof.solvers import (
+    UNSAT,
+)
+
+GUIDED_TOTAL_TIME_FACTOR = 10
+"""The total time for all such queries, as a multiple of the limit of a single query."""
+
+
+def retry_any_size(
+    ask: SolverQueue, covered: Sequence[SizeProblem], proofs: Mapping[int | None, SizeProof]
+) -> SizeProof:
+    """Retry the open goals for any number of processes, with the cores of each proved size and then with everything.
+
+    Small sizes often hold for reasons that do not generalize, and the cores of large sizes take longer to minimize. A
+    goal that is false at a fixed size is also false for any number, so nothing is retried if all open goals are.
+    """
+    any_size, proof, until = covered[0], proofs[None], deadline_after(GUIDED_TOTAL_TIME_FACTOR * ask.seconds)
+    refuted = {
+        item for size in covered[1:] for item, answer in _iter_open_goals(proofs.get(size.size)) if answer == "sat"
+    }
+    if refuted.issuperset(item for item, _ in _iter_open_goals(proof)):
+        return proof
+    for item in covered[1:]:
+        if not proof.proved and item.size in proofs and proofs[item.size].proved:
+            proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, until)
+    return proof if proof.proved else prove_size(ask, any_size, proof.uses)
+
+
+def _iter_open_goals(proof: SizeProof | None) -> Iterator[tuple[tuple[str, str], str]]:
+    """Yield ((obligation, goal), answer) for each goal that is not proved."""
+    for obligation in proof.answers if proof is not None else ():
+        for goal, answer in zip(obligation.file.goals, obligation.answers, strict=True):
+            if answer != UNSAT:
+                yield (obligation.file.name, goal), answer
+
+
+def _retry_with_minimal_cores(
+    ask: SolverQueue,
+    size: SizeProblem,
+    proof: SizeProof,
+    fixed: SizeProblem,
+    known: Mapping[str, Uses],
+    until: Deadline,
+) -> SizeProof:
+    """Retry the open goals for any number of processes with the minimized unsat cores of a fixed size.
+
+    Too many hypotheses distract the solver. Clauses that only deny quorums keep their quantifiers. If a core is
+    insufficient, all such clauses are added, because a proof for few processes may not need them.
+    """
+    refused = dict(_iter_open_goals(proof))
+    uses = {name: dict(goal_uses) for name, goal_uses in proof.uses.items()}
+    fixed_obligations = {item.name: item for item in fixed.obligations}
+    quorum_clauses = {
+        core.name for item in size.obligations for core in item.hypotheses if only_denies_quorums(core.formula)
+    }
+    with suppress(DeadlineExceededError):
+        for item in size.obligations:
+            for goal, core in known.get(item.name, {}).items():
+                if (item.name, goal) not in refused:
+                    continue
+                cores = _shrink_core(ask, fixed, fixed_obligations[item.name], goal, core)
+                for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
+                    until.check()
+                    given = tuple(name + EVERYWHERE_SUFFIX * (name in quorum_clauses) for name in tried)
+                    if is_proved_from(ask, size, item, goal, given, GUIDED_SECONDS):
+                        uses[item.name][goal] = given
+                        del refused[item.name, goal]
+                        break
+    seen = {item.file.text: item for item in proof.answers}
+    return replace(proof, answers=solve_obligations(ask, size, uses, refused, seen), uses=uses)
+
+
+def _shrink_core(
+    ask: SolverQueue, size: SizeProblem, obligation: Obligation, goal: str, core: tuple[str, ...]
+) -> list[tuple[str, ...]]:
+    """Return successively smaller sufficient sets of hypotheses, by deleting one hypothesis at a time.
+
+    A solver's unsat core is not minimal. The proof for any number of processes may need an intermediate set.
+    """
+    cores = [core]
+    for name in core:
+        fewer = tuple(other for other in cores[-1] if other != name)
+        if is_proved_from(ask, size, obligation, goal, fewer, 3 * QUICK_QUERY_SECONDS):
+            cores.append(fewer)
+    return cores

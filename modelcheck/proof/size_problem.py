@@ -1,0 +1,183 @@
+"""Hold the proof obligations of one size, and the solver's answers to them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+from oneleader.modelcheck.proof.encode.obligations import (
+    Obligation,
+    Uses,
+    build_invariant,
+    build_obligations,
+    render_obligation,
+)
+from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.solvers import (
+    UNSAT,
+    strip_push_pop,
+    z3_answers,
+)
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
+
+NOT_COVERED = "not covered"
+
+
+@dataclass(frozen=True)
+class ObligationFile:
+    """An obligation as an SMT-LIB script. `goals` names its queries, in order."""
+
+    name: str
+    title: str
+    text: str
+    goals: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class ObligationResult:
+    """The solver's answer for each goal of an obligation. `unsat` means that the goal is proved."""
+
+    file: ObligationFile
+    answers: tuple[str, ...]
+    seconds: float
+
+    @property
+    def shown(self) -> bool:
+        return not self.open
+
+    @property
+    def answer(self) -> str:
+        """The combined answer: `unsat` if all goals are proved, and `sat` if some goal is false."""
+        return combine_answers(self.answers)
+
+    @property
+    def open(self) -> tuple[str, ...]:
+        """The goals that are not proved."""
+        return tuple(goal for goal, answer in zip(self.file.goals, self.answers, strict=True) if answer != UNSAT)
+
+
+def combine_answers(answers: Collection[str]) -> str:
+    """Combine answers: `sat` takes precedence, and the result is `unsat` only if all answers are."""
+    others = sorted((answer for answer in answers if answer != UNSAT), key=lambda answer: (answer != "sat", answer))
+    return others[0] if others else UNSAT
+
+
+@dataclass(frozen=True)
+class SizeProof:
+    """The result for one size.
+
+    `refused` is the reason why no proof was attempted, if any. `uses` holds the sufficient hypotheses by obligation and
+    goal.
+    """
+
+    size: int | None
+    description: str
+    answers: tuple[ObligationResult, ...]
+    refused: str = ""
+    uses: Mapping[str, Uses] = field(default_factory=dict)
+
+    @property
+    def proved(self) -> bool:
+        return not self.refused and bool(self.answers) and all(result.shown for result in self.answers)
+
+
+def build_size_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
+    """Build the obligations of one size, except those about quorums. Raises UnprovableError."""
+    quantified = replace(setting, quantified=True)
+    return build_obligations(quantified, build_invariant(quantified, clauses))
+
+
+def render_obligation_files(
+    setting: Setting, clauses: tuple[str, ...], uses: Mapping[str, Uses]
+) -> tuple[ObligationFile, ...]:
+    """Render every obligation of one size as SMT-LIB. Raises UnprovableError."""
+    return SizeProblem(None, setting, clauses).files(uses)
+
+
+@dataclass(frozen=True)
+class SizeProblem:
+    """The obligations of one size, with caches for their SMT-LIB text."""
+
+    size: int | None
+    setting: Setting
+    clauses: tuple[str, ...]
+    cache: dict[object, str] = field(default_factory=dict)
+    spelled_cache: dict[object, str] = field(default_factory=dict)
+
+    @cached_property
+    def quorums(self) -> tuple[ObligationFile, ...]:
+        return tuple(
+            ObligationFile(name, title, text, (QUORUMS_INTERSECT,))
+            for name, title, text in build_quorum_obligations(self.setting)
+        )
+
+    @cached_property
+    def obligations(self) -> tuple[Obligation, ...]:
+        return build_size_obligations(self.setting, self.clauses)
+
+    def text(self, one: Obligation, uses: Uses, only: Collection[str] | None = None, cores: bool = False) -> str:
+        return render_obligation(self.setting, one, uses, self.cache, only, cores)
+
+    @cached_property
+    def spelled(self) -> dict[str, Obligation]:
+        """The obligations with small quantifiers expanded, which makes counterexamples easier to find."""
+        if self.setting.any_number:
+            return {obligation.name: obligation for obligation in self.obligations}
+        expanded = build_obligations(self.setting, build_invariant(self.setting, self.clauses))
+        return {obligation.name: obligation for obligation in expanded}
+
+    @property
+    def has_many_messages(self) -> bool:
+        """Whether the size is fixed and there are too many possible messages to enumerate."""
+        return self.setting.carries_sets and not self.setting.any_number
+
+    def text_alone(self, name: str, goal: str) -> str:
+        """Render one goal with all hypotheses as a standalone script."""
+        return strip_push_pop(
+            render_obligation(self.setting, self.spelled[name], {}, self.spelled_cache, [goal], cores=True)
+        )
+
+    def file(self, one: Obligation, uses: Uses) -> ObligationFile:
+        return ObligationFile(one.name, one.title, self.text(one, uses), tuple(goal.name for goal in one.goals))
+
+    def files(self, uses: Mapping[str, Uses]) -> tuple[ObligationFile, ...]:
+        return (
+            *self.quorums,
+            *(self.file(obligation, uses.get(obligation.name, {})) for obligation in self.obligations),
+        )
+
+    def refusal(self) -> str:
+        """Return the reason why this size cannot be proved, or an empty string."""
+        try:
+            if apart := describe_disjoint_quorums(self.setting):
+                return apart
+            _ = self.quorums, self.obligations
+        except UnprovableError as problem:
+            return describe_unsupported(problem)
+        return ""
+
+
+def describe_disjoint_quorums(setting: Setting) -> str:
+    """Describe two disjoint quorums at a fixed size, or return an empty string."""
+    disjoint = None if setting.any_number else find_disjoint_quorums(setting.model)
+    if disjoint is None:
+        return ""
+    kind, first, second = disjoint
+    names = [", ".join(f"{kind}{number + 1}" for number in sorted(quorum)) for quorum in (first, second)]
+    return f"two quorums do not intersect: {{{names[0]}}} and {{{names[1]}}}"
+
+
+def is_hopeless(setting: Setting, clauses: tuple[str, ...], seconds: float) -> bool:
+    """Return whether no invariant could help, because the size is unsupported or the quorum assumptions are false."""
+    problem = SizeProblem(None, setting, clauses)
+    if problem.refusal():
+        return True
+    files = problem.quorums if setting.any_number else ()
+    return any(answer == "sat" for file in files for answer, _ in z3_answers(file.text, seconds))
+
+
+def describe_unsupported(problem: UnprovableError) -> str:
+    place = f" (line {problem.span.line})" if problem.span.line else ""
+    return f"{NOT_COVERED}: {problem.reason}{place}"

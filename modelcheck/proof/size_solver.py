@@ -1,0 +1,196 @@
+"""Solve the obligations of one size from suggested hypotheses, and find others where those are insufficient."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from concurrent.futures import Future
+
+from oneleader.modelcheck.proof.encode.obligations import (
+    AT_TOKEN_SUFFIX,
+    CORE_NAME_PREFIX,
+    EVERYWHERE_SUFFIX,
+    Obligation,
+    Uses,
+)
+from oneleader.modelcheck.proof.parallel import map_forked
+from oneleader.modelcheck.proof.scope import describe_sizes
+from oneleader.modelcheck.proof.size_problem import (
+    ObligationFile,
+    ObligationResult,
+    SizeProblem,
+    SizeProof,
+)
+from oneleader.modelcheck.proof.solver_queue import SolverQueue, pad_answers
+from oneleader.modelcheck.proof.solvers import (
+    UNDECIDED,
+    UNSAT,
+    SolverResponse,
+    extract_query,
+    strip_push_pop,
+)
+from oneleader.modelcheck.proof.unsat_core import find_needed_hypotheses
+
+FIRST_ATTEMPT_SECONDS = 2.0
+"""The initial time limit of each query for any number of processes. For the queries that remain open, the unsat cores
+of the fixed sizes usually help more than extra time.
+"""
+GUIDED_SECONDS = 5.0
+"""The time limit of a query with few hypotheses."""
+QUICK_QUERY_SECONDS = 1.0
+"""The time limit of a query that is answered either quickly or not at all."""
+Used = dict[str, dict[str, tuple[str, ...]]]
+Open = dict[tuple[str, str], str]
+"""By obligation and goal, `Used` holds the hypotheses that were used, and `Open` the answers for unproved goals."""
+
+
+def prove_size(ask: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses]) -> SizeProof:
+    """Prove one size with the hypotheses in `guide`, or with all hypotheses where those are missing or insufficient."""
+    unguided = {
+        item.name: [g.name for g in item.goals if g.name not in guide.get(item.name, {})] for item in size.obligations
+    }
+    new_uses, refused = _solve_with_all_hypotheses(ask, size, unguided)
+    uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
+    # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
+    is_hasty = size.has_many_messages and any(guide.values())
+    known: dict[str, ObligationResult] = {}
+    if size.setting.any_number and any(guide.values()):
+        known = _repair_guide(ask, size, uses, refused)
+    answers = solve_obligations(
+        SolverQueue(ask.pool, min(ask.seconds, GUIDED_SECONDS)) if is_hasty else ask, size, uses, refused, known
+    )
+    missing = {
+        item.file.name: [goal for goal in item.open if (item.file.name, goal) not in refused]
+        for item in answers[len(size.quorums) :]
+    }
+    if any(missing.values()):
+        retried_uses, still_open = _solve_with_all_hypotheses(ask, size, missing)
+        for name, goals in missing.items():
+            kept = {goal: hypotheses for goal, hypotheses in uses[name].items() if goal not in goals}
+            uses[name] = {**kept, **retried_uses.get(name, {})}
+        known = {item.file.text: item for item in answers if item.shown or not is_hasty}
+        answers = solve_obligations(ask, size, uses, {**refused, **still_open}, known)
+    return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
+
+
+def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open) -> dict[str, ObligationResult]:
+    """Try each goal briefly, replace its entry in `uses` if other hypotheses do better, and return the proved files.
+
+    For any number of processes, Z3 rarely detects that hypotheses are insufficient, and runs until the time limit. A
+    goal may need a clause that small instances did not, or a quorum clause at a process that its instances miss.
+    """
+    briefly = SolverQueue(ask.pool, min(ask.seconds, QUICK_QUERY_SECONDS))
+    answers = solve_obligations(briefly, size, uses, refused, {})
+    still_open: defaultdict[str, list[str]] = defaultdict(list)
+    for obligation, result in zip(size.obligations, answers[len(size.quorums) :], strict=True):
+        for goal in (goal for goal in result.open if (obligation.name, goal) not in refused):
+            names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in uses[obligation.name][goal])
+            whole = tuple(name + EVERYWHERE_SUFFIX * (name in size.clauses) for name in names)
+            if is_proved_from(briefly, size, obligation, goal, whole):
+                uses[obligation.name][goal] = whole
+            else:
+                still_open[obligation.name].append(goal)
+    longer = SolverQueue(ask.pool, min(ask.seconds, FIRST_ATTEMPT_SECONDS))
+    for name, cores in _solve_with_all_hypotheses(longer, size, still_open)[0].items():
+        uses[name] |= cores
+    return {result.file.text: result for result in answers if result.shown}
+
+
+def _solve_with_all_hypotheses(
+    ask: SolverQueue, size: SizeProblem, wanted: Mapping[str, Collection[str]]
+) -> tuple[Used, Open]:
+    """Solve the `wanted` goals with all hypotheses, and return their unsat cores and the open goals.
+
+    An undecided goal is retried alone with its quantifiers expanded, because Z3 is weaker in incremental mode. If there
+    are too many messages to expand, a SAT solver computes the core, which `solve_obligations` then confirms.
+    """
+    uses: Used = {}
+    refused: Open = {}
+
+    def record(name: str, goals: list[str], future: Future[tuple[list[SolverResponse], float]]) -> None:
+        for goal, (answer, core) in zip(goals, pad_answers(future.result()[0], len(goals)), strict=True):
+            if answer == UNSAT:
+                uses.setdefault(name, {})[goal] = _parse_core(core)
+                refused.pop((name, goal), None)
+            else:
+                refused[name, goal] = answer
+
+    pending = []
+    limit = QUICK_QUERY_SECONDS if size.has_many_messages else None
+    for obligation in size.obligations:
+        if wanted.get(obligation.name):
+            goals = [goal.name for goal in obligation.goals if goal.name in wanted[obligation.name]]
+            pending.append((obligation.name, goals, ask(size.text(obligation, {}, goals, cores=True), limit)))
+    for name, goals, future in pending:
+        record(name, goals, future)
+    undecided = [
+        (obligation, goal)
+        for obligation in size.obligations
+        for goal in obligation.goals
+        if refused.get((obligation.name, goal.name)) in UNDECIDED
+    ]
+    if size.has_many_messages:
+        named = {(obligation.name, goal.name): (obligation, goal) for obligation, goal in undecided}
+        cache_key = "what a goal needs", size.setting, size.clauses
+        sat_cores = map_forked(lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), cache_key)
+        for (obligation, goal), names in zip(undecided, sat_cores, strict=True):
+            if names is not None:
+                uses.setdefault(obligation.name, {})[goal.name] = names
+                del refused[obligation.name, goal.name]
+        return uses, refused
+    retries = [
+        (obligation.name, [goal.name], ask(size.text_alone(obligation.name, goal.name)))
+        for obligation, goal in undecided
+    ]
+    for name, goals, future in retries:
+        record(name, goals, future)
+    return uses, refused
+
+
+def _parse_core(core: Iterable[str]) -> tuple[str, ...]:
+    """Return the hypothesis names in an unsat core.
+
+    A hypothesis that was used only at a literal fencing token is also listed whole, for use at a fixed size.
+    """
+    names = [label.removeprefix(CORE_NAME_PREFIX) for label in core]
+    return tuple(dict.fromkeys(part for label in names for part in (label.removesuffix(AT_TOKEN_SUFFIX), label)))
+
+
+def is_proved_from(
+    ask: SolverQueue,
+    size: SizeProblem,
+    obligation: Obligation,
+    goal: str,
+    hypotheses: tuple[str, ...],
+    seconds: float | None = None,
+) -> bool:
+    responses, _ = ask(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds).result()
+    return [answer for answer, _ in responses] == [UNSAT]
+
+
+def solve_obligations(
+    ask: SolverQueue, size: SizeProblem, uses: Mapping[str, Uses], refused: Open, known: Mapping[str, ObligationResult]
+) -> tuple[ObligationResult, ...]:
+    """Solve all obligations with the hypotheses in `uses`, skipping the `refused` goals and the `known` files."""
+    pending: list[tuple[ObligationFile, list[str], Future[tuple[list[SolverResponse], float]] | None]] = [
+        (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
+    ]
+    for obligation in size.obligations:
+        file = size.file(obligation, uses[obligation.name])
+        goals = [goal for goal in file.goals if (obligation.name, goal) not in refused]
+        text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
+        pending.append((file, goals, None if file.text in known else ask(text)))
+    results = []
+    for file, goals, future in pending:
+        if future is None:
+            results.append(known[file.text])
+            continue
+        responses, seconds = future.result()
+        new = dict(zip(goals, (answer for answer, _ in pad_answers(responses, len(goals))), strict=True))
+        for goal in goals if len(goals) > 1 else ():
+            if new[goal] in UNDECIDED:
+                ((new[goal], _), *_), more = ask(extract_query(file.text, file.goals.index(goal))).result()
+                seconds += more
+        answers = tuple(new.get(goal) or refused[file.name, goal] for goal in file.goals)
+        results.append(ObligationResult(file, answers, seconds))
+    return tuple(results)

@@ -1,0 +1,72 @@
+"""Run SMT-LIB scripts with Z3 in a thread pool or on a cluster, and cache the definite answers."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable
+from concurrent.futures import Executor, Future
+from dataclasses import dataclass
+
+from oneleader.modelcheck.base.ray_cluster import ClusterError
+from oneleader.modelcheck.base.ray_executor import submit_to_cluster
+from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
+from oneleader.modelcheck.proof.parallel import is_on_a_cluster
+from oneleader.modelcheck.proof.solvers import (
+    UNSAT,
+    SolverResponse,
+    z3_answers,
+    z3_version,
+)
+
+
+@dataclass(frozen=True)
+class SolverQueue:
+    """Submits queries to Z3 in a thread pool or on the cluster, with a time limit. Definite answers are cached."""
+
+    pool: Executor
+    seconds: float
+
+    def __call__(self, text: str, seconds: float | None = None) -> Future[tuple[list[SolverResponse], float]]:
+        entry = CacheEntry[tuple[list[SolverResponse], float]]((z3_version(), text))
+        if entry.found:
+            cached: Future[tuple[list[SolverResponse], float]] = Future()
+            cached.set_result(entry.found[0])
+            return cached
+
+        def cache_result(finished: Future[tuple[list[SolverResponse], float]]) -> None:
+            if not finished.cancelled() and finished.exception() is None and _is_decided(text, finished.result()[0]):
+                entry.keep(finished.result())
+
+        limit = min(self.seconds, seconds or self.seconds)
+        if is_on_a_cluster():
+            future = submit_to_cluster(_solve_remotely, z3_version(), text, limit)
+        else:
+            future = self.pool.submit(_solve_timed, text, limit)
+        future.add_done_callback(cache_result)
+        return future
+
+
+def _is_decided(text: str, responses: list[SolverResponse]) -> bool:
+    """Return whether every query has a definite answer. An interrupted solver answers only some of them."""
+    return len(responses) == text.count("(check-sat") and all(answer in (UNSAT, "sat") for answer, _ in responses)
+
+
+def _solve_remotely(version: str, text: str, seconds: float) -> tuple[list[SolverResponse], float]:
+    """Solve on a cluster worker. Raises ClusterError if its Z3 version differs, because a proof names one solver."""
+    if z3_version() != version:
+        raise ClusterError(
+            f"a machine in the cluster has {z3_version()}, but this one has {version}; install the same version"
+        )
+    return _solve_timed(text, seconds)
+
+
+def _solve_timed(text: str, seconds: float) -> tuple[list[SolverResponse], float]:
+    began = time.monotonic()
+    answers = z3_answers(text, seconds)
+    return answers, time.monotonic() - began
+
+
+def pad_answers(responses: list[SolverResponse], count: int) -> Iterable[SolverResponse]:
+    """Return exactly `count` answers. If the solver stopped early, its reason is repeated for the remaining queries."""
+    problem = next((answer for answer, _ in responses if answer not in (UNSAT, "sat")), "no answer")
+    return responses[:count] + [(problem, ())] * (count - len(responses))
