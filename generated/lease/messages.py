@@ -10,12 +10,12 @@ from typing import TypeAlias
 import msgspec
 
 PROTOCOL = "lease"
-SPEC_SHA256 = "8428f00fa254de3cdee294703cb36d61433790ad38a9c0581f1e635a5775c98d"
+SPEC_SHA256 = "5e504fece379db96067e7497b1590970e8815d1350313bf0e23af3aa75222091"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:2203529400e711da97aa9209953a9972b5ba320c95b5b8c5e9a6336ab22e0cba",
     "4c21aa9a465f6894cdb394a45dff427e764c185867c4c347b29d5efcbfe46aa4",
-    "8428f00fa254de3cdee294703cb36d61433790ad38a9c0581f1e635a5775c98d",
+    "5e504fece379db96067e7497b1590970e8815d1350313bf0e23af3aa75222091",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = (

@@ -10,11 +10,11 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "production"
-SPEC_SHA256 = "e20b9df71ce49934f1b072cce1094b72679cb05f2d4578443ec3308dee8c5c32"
+SPEC_SHA256 = "4a24501f5a4a4a3318539353cb60ad09984ff853308c96018be99f207939a30a"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5",
-    "e20b9df71ce49934f1b072cce1094b72679cb05f2d4578443ec3308dee8c5c32",
+    "4a24501f5a4a4a3318539353cb60ad09984ff853308c96018be99f207939a30a",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)

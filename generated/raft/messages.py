@@ -11,12 +11,12 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "raft"
-SPEC_SHA256 = "b96d76466b76650c2106d98d053f243c4a5f0dfa3cc4b70273c5b82dea3d0a33"
+SPEC_SHA256 = "f05aa2ca2a7890dbdb5441202b788d6ac061a16468c40a73bd2c4cfc95641a38"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:e72ae2ecc40dbc767918743c4efcbe1982def1fe8cb68eaf4cf24b70685a65e7",
     "5c43c637c7828aa5a252a2b44286c3d9a398f1a4a33b3aae8bb64acb72c830c8",
-    "b96d76466b76650c2106d98d053f243c4a5f0dfa3cc4b70273c5b82dea3d0a33",
+    "f05aa2ca2a7890dbdb5441202b788d6ac061a16468c40a73bd2c4cfc95641a38",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)

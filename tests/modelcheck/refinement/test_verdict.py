@@ -154,7 +154,7 @@ def test_production_members_spec_refines_members_spec() -> None:
         ("role == follower and self in members", "role == follower"),
         ("durable voted_for", "voted_for"),
         ("2 * size(s & members) > size(members)", "2 * size(s) > size(members)"),
-        ("invariant only_members_ask:", "#"),
+        ("invariant only_members_ask ", "#"),
     ],
 )
 def test_mutated_production_spec_fails_refinement(before: str, after: str) -> None:
