@@ -45,6 +45,19 @@ class FairnessAssumption:
         of = " of " if self.what is ActionClass.DELIVERY else " "
         return f"{self.strength.value} {self.what.value}" + (f"{of}{self.name}" if self.name else "")
 
+    def describe(self) -> str:
+        """State the assumption in plain words."""
+        name = f"`{self.name}` " if self.name else ""
+        subject, outcome = {
+            ActionClass.DELIVERY: (f"{name}messages", "arrive"),
+            ActionClass.TIMEOUT: (f"armed {name}timers", "fire"),
+            ActionClass.RECOVERY: ("crashes, pauses and partitions", "end"),
+            ActionClass.ACTION: (f"enabled {name}actions", "run"),
+            ActionClass.INPUT: (f"enabled {name}inputs", "occur"),
+        }[self.what]
+        condition = ", even if that is possible only intermittently" if self.strength is Strength.STRONG else ""
+        return f"{subject} eventually {outcome}{condition}"
+
 
 @dataclass(frozen=True, slots=True)
 class Fairness:
@@ -62,3 +75,11 @@ class Fairness:
     def __str__(self) -> str:
         assumptions = [*(["eventually calm"] if self.calm else []), *map(str, self.promises)]
         return ", ".join([*assumptions, *(["timers apart"] if self.apart else [])])
+
+    def describe(self) -> str:
+        """State the assumptions in plain words. Return an empty string if there are none."""
+        clauses = ["faults eventually stop"] if self.calm else []
+        clauses += [promise.describe() for promise in self.promises]
+        if self.apart:
+            clauses.append("once faults stop, messages arrive before any timer fires")
+        return "; ".join(clauses)

@@ -115,7 +115,7 @@ def _describe_run(
     else:
         yield f"`{premise}` becomes true, but {goal} is never true from then on"
     yield (
-        f"the run satisfies the fairness assumption: {fairness}"
+        f"the run satisfies the fairness assumptions: {fairness.describe()}"
         if str(fairness)
         else "the spec has no fairness assumption, so no step is ever required to happen"
     )

@@ -8,6 +8,7 @@ from itertools import accumulate, pairwise
 
 from rich.text import Text
 
+from oneleader.modelcheck.render.labels import describe_timers
 from oneleader.modelcheck.semantics.model import Name, StepKind
 from oneleader.modelcheck.traces.describe import (
     CALM,
@@ -129,6 +130,8 @@ def _render_lines(trace: Trace, width: int, ascii_only: bool) -> Iterator[Line]:
         yield from _render_list(narrative, max(width, 60))
     else:
         yield from _render_sequence(narrative, columns, glyphs)
+    for timer in dict.fromkeys(describe_timers(trace.model.protocol)):
+        yield from ([("  " + part, NUMBER)] for part in wrap_text(f"timer {timer}", max(width, 60) - 2, "  "))
     yield []
     yield from _render_ending(narrative, max(width, 60))
 
@@ -370,6 +373,8 @@ def _render_heading(narrative: TraceDescription, width: int) -> Iterator[Line]:
     else:
         yield from ([(part, TITLE)] for part in wrap_text(narrative.title, width, "  "))
         yield from ([(part, style)] for part in wrap_text(narrative.ending.verdict, width, "  "))
+    if narrative.ending.description:
+        yield from ([("  " + part, "")] for part in wrap_text(f'"{narrative.ending.description}"', width - 2, "  "))
 
 
 def _describe_scene(scene: StepDescription, room: int) -> Iterator[Line]:

@@ -12,11 +12,12 @@ from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
+from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions
 from oneleader.spec.environment import LOSSES, is_covered
 from oneleader.spec.protocol import Clocks, Fault, FaultKind, Network
 from oneleader.spec.time_assumptions import describe_timing
@@ -314,6 +315,8 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
                 else ""
             )
             yield f"    {f'{entry.kind} {entry.name}':<{width}}  {entry.result.value}{without}{restriction}"
+            if description := quote_description(verdict.protocol, entry.name) or STANDARD_TEXTS.get(entry.name):
+                yield f"      {description}"
     if unchecked := [name for name in verdict.not_decided if name not in worst]:
         yield f"  not checked: {', '.join(unchecked)}"
 

@@ -4,6 +4,8 @@ The engine statistics of each search are in `report.py`, which `--verbose` print
 
 from __future__ import annotations
 
+import re
+import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
@@ -14,6 +16,7 @@ from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
+from oneleader.modelcheck.render.labels import describe_timers, format_property_list, label_property, quote_description
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table, join_words
 from oneleader.modelcheck.render.report import (
     describe_bounds,
@@ -29,7 +32,7 @@ from oneleader.modelcheck.search.no_compiler import TOO_MANY_STATES, TOO_MANY_ST
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 
 SAFETY, LIVENESS, SANITY = GROUPS = ("safety", "liveness", "sanity")
 CELLS = {
@@ -40,6 +43,8 @@ CELLS = {
     Result.HOLDS: "holds",
 }
 """The text of each result. If several searches share a cell, the first result in this order is shown."""
+MIN_LABEL_COLUMNS = 40
+"""A description is wrapped so that the table fits on a line, but never to fewer columns than this."""
 
 NEXT_STEPS = {
     Status.TIME: "Allow more time with --time or --total-time, or check less with --within or --property.",
@@ -66,19 +71,15 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
     protocol = verdicts[0].protocol
     columns = _group_by_column(verdicts)
     explorations = [exploration for verdict in verdicts for exploration in verdict.explorations]
-    table, legend = _format_results(columns)
     decisive = next(verdict for verdict in verdicts if verdict.answer is answer)
     blocked = _select_blocked_results(explorations)
     caveat = _describe_old_message_caveat(explorations)
     reason = caveat if answer is Answer.HOLDS else decisive.reason
     if answer is Answer.VIOLATED:
         reason = format_violation(reason)
-    return [
-        format_heading(protocol),
-        *table,
-        "",
-        *format_section("Models", legend),
+    details = [
         *format_section("Assumptions", _list_assumptions(columns)),
+        *format_section("Timers", describe_timers(protocol)),
         *format_section("Results", _list_measurements(columns)),
         *format_section("Caveats", _list_caveats(explorations)),
         *format_section("Not covered", _list_gaps(verdicts, explorations)),
@@ -89,6 +90,10 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
         *format_section("Next step", _list_next_steps(verdicts, blocked) if answer is not Answer.HOLDS else ()),
         f"{protocol.name}: {answer.value}" + (f" ({reason})" if reason else ""),
     ]
+    # The table names the properties that the lines below it or the command line refer to.
+    named = set(re.findall(r"\w+", " ".join(details))).union(*(search.model.only or () for search in explorations))
+    table, legend = _format_results(protocol, columns, named)
+    return [format_heading(protocol), *table, "", *format_section("Models", legend), *details]
 
 
 def classify(result: PropertyResult) -> str:
@@ -122,34 +127,53 @@ def _group_by_column(verdicts: Sequence[Verdict]) -> dict[Column, list[Explorati
     return columns
 
 
-def _format_results(columns: dict[Column, list[Exploration]]) -> tuple[list[str], list[str]]:
+def _format_results(
+    protocol: Protocol, columns: dict[Column, list[Exploration]], named: set[str]
+) -> tuple[list[str], list[str]]:
     """Return the lines of the table, and a legend if the columns are too many or too long to head it themselves."""
-    properties = {
-        result.name: result for searches in columns.values() for search in searches for result in search.properties
-    }
-    rows: list[list[str]] = []
-    for group in GROUPS:
-        members = [result for result in properties.values() if classify(result) == group]
-        members.sort(key=lambda result: (result.kind == STANDARD) == (result.name == FAILURE))
-        for number, result in enumerate(members):
-            cells = [_format_cell(result.name, searches) for searches in columns.values()]
-            rows.append([group if number == 0 else "", _label(result), *cells])
-    headed = [["", "", *(column.sizes for column in columns)], ["", "", *(column.bounds for column in columns)], *rows]
     environments = {(column.network, column.faults) for column in columns}
-    if len(environments) == 1 and max(map(len, format_table(headed))) <= COLUMNS:
-        return format_table(headed), []
+    header = [[column.sizes for column in columns], [column.bounds for column in columns]]
+    table = _format_rows(protocol, columns, header, named)
+    if len(environments) == 1 and max(map(len, table)) <= COLUMNS:
+        return table, []
     legend = [
         f"{number}: {column.sizes}, {column.bounds}"
         + ("" if len(environments) == 1 else f"; network: {column.network}; faults: {column.faults}")
         for number, column in enumerate(columns, 1)
     ]
-    return format_table([["", "", *(f"model {number + 1}" for number in range(len(columns)))], *rows]), legend
+    return _format_rows(protocol, columns, [[f"model {number + 1}" for number in range(len(columns))]], named), legend
 
 
-def _label(result: PropertyResult) -> str:
-    if result.name == FAILURE:
-        return "no runtime errors"
-    return result.name + (f" (without {', '.join(result.without)})" if result.without else "")
+def _format_rows(
+    protocol: Protocol, columns: dict[Column, list[Exploration]], header: list[list[str]], named: set[str]
+) -> list[str]:
+    """Return the lines of the table. A description replaces a property's name, unless the name is in `named`."""
+    properties = {
+        result.name: result for searches in columns.values() for search in searches for result in search.properties
+    }
+    cells = {name: [_format_cell(name, searches) for searches in columns.values()] for name in properties}
+    result_columns = sum(max(map(len, column)) + 2 for column in zip(*header, *cells.values(), strict=True))
+    room = max(COLUMNS - len(LIVENESS) - 2 - result_columns, MIN_LABEL_COLUMNS)
+    rows = [["", "", *titles] for titles in header]
+    if any(quote_description(protocol, name) for name in properties.keys() - named):
+        rows[-1][1] = "(--verbose shows all names)"
+    for group in GROUPS:
+        members = [result for result in properties.values() if classify(result) == group]
+        members.sort(key=lambda result: (result.kind == STANDARD) == (result.name == FAILURE))
+        for number, result in enumerate(members):
+            first, *more = _wrap_label(protocol, result, result.name in named, room)
+            rows.append([group if number == 0 else "", first, *cells[result.name]])
+            rows += [["", line, *[""] * len(columns)] for line in more]
+    return format_table(rows)
+
+
+def _wrap_label(protocol: Protocol, result: PropertyResult, is_named: bool, room: int) -> list[str]:
+    description = quote_description(protocol, result.name)
+    restriction = f" (without {', '.join(result.without)})" if result.without else ""
+    if description and not is_named:
+        return textwrap.wrap(description + restriction, room, subsequent_indent="  ", break_on_hyphens=False)
+    below = textwrap.wrap(description, room, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False)
+    return [label_property(result.name) + restriction, *below]
 
 
 def _format_cell(name: str, explorations: list[Exploration]) -> str:
@@ -169,7 +193,7 @@ def _list_assumptions(columns: dict[Column, list[Exploration]]) -> Iterator[str]
         yield from (scope + line for line in timing)
         for result in (result for exploration in explorations for result in exploration.liveness):
             if isinstance(result, LeadsToResult):
-                yield f"fairness: {str(result.fairness) or 'none'}"
+                yield f"fairness: {result.fairness.describe() or 'none'}"
             elif isinstance(result, BoundedResponseResult | StaysResult):
                 yield from _list_own_assumptions(result, timing)
 
@@ -249,7 +273,8 @@ def _list_gaps(verdicts: Sequence[Verdict], explorations: list[Exploration]) -> 
         yield "properties marked unknown: the search stops at the first violation"
     checked = {result.name for exploration in explorations for result in exploration.properties}
     if unchecked := [name for verdict in verdicts for name in verdict.not_decided if name not in checked]:
-        yield f"properties that were not checked: {', '.join(dict.fromkeys(unchecked))}"
+        properties = format_property_list(verdicts[0].protocol, dict.fromkeys(unchecked))
+        yield f"properties that were not checked: {properties}"
     if skipped := [sizes for verdict in verdicts for sizes in _describe_skipped_models(verdict)]:
         yield f"models that were not explored: {'; '.join(dict.fromkeys(skipped))}"
     if walks := sum(outcome.sampled.walks for outcome in outcomes if outcome.sampled is not None):

@@ -90,8 +90,10 @@ class CheckOptions:
     without: Annotated[
         tuple[str, ...],
         Option(
-            "Disable a state-space reduction (repeatable). Disabling any reduction also disables partial-order "
-            "reduction.",
+            "Disable a state-space reduction (repeatable). `symmetry` merges states that differ only in node names. "
+            "`dead-variables` ignores values that are overwritten before they are read. `dead-messages` ignores "
+            "messages that can no longer have an effect. `always-armed` does not store timers that always run. "
+            "`partial-order` skips redundant orders of independent steps, and needs all of the other reductions.",
             choices=REDUCTIONS,
             shown="all reductions enabled",
         ),

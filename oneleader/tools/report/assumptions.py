@@ -132,13 +132,15 @@ def _to_sentence(text: str) -> str:
 def _describe_fairness(protocol: Protocol) -> Iterator[str]:
     if protocol.fairness is None or not str(protocol.fairness):
         return
+    words = protocol.fairness.describe()
+    assumed = f"{words[0].upper()}{words[1:]} (`{protocol.fairness}`)."
     if protocol.timed and any(is_promised(protocol, handler.event) for handler in protocol.handlers):
         yield (
-            f"`{protocol.fairness}`. The `leads_to` properties depend on this. The assumptions about actions and "
+            f"{assumed} The `leads_to` properties depend on this. The assumptions about actions and "
             "inputs also apply to `recovers ... within` and to `stays` without a quorum."
         )
     else:
-        yield f"`{protocol.fairness}`. Only the `leads_to` properties depend on this."
+        yield f"{assumed} Only the `leads_to` properties depend on this."
 
 
 # Trusted computing base -----------------------------------------------------------------------------------------------

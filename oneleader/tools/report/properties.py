@@ -165,4 +165,4 @@ def _list_caveats(
         yield f"checked without {join_words(sorted(omitted - stated))}"
     liveness = next((result for search in matching for result in search.liveness if result.claim.name == name), None)
     if isinstance(liveness, LeadsToResult) and str(liveness.fairness):
-        yield f"assuming fairness: {liveness.fairness}"
+        yield f"assuming fairness: {liveness.fairness.describe()}"

@@ -53,7 +53,7 @@ def test_no_line_is_too_wide(nodes: int, width: int) -> None:
 @pytest.mark.parametrize("nodes", [3, 4, 5])
 def test_up_to_five_processes_are_named_over_their_lifelines(nodes: int) -> None:
     for width in (80, 100):
-        header = render_chart(split_trace(nodes), width).splitlines()[2]
+        header = render_chart(split_trace(nodes), width).partition("\n\n")[2].splitlines()[0]
         assert header.split() == [f"node{number}" for number in range(1, nodes + 1)]
 
 
