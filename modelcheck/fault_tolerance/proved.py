@@ -19,7 +19,7 @@ from oneleader.spec.protocol import Protocol
 
 REASONS = {
     Answer.SURVIVES: "proved: a quorum can elect a new leader from every reachable state",
-    Answer.KEEPS: "proved: in every reachable state, a quorum can elect a new leader or contains the current one",
+    Answer.KEEPS: "proved: in every reachable state, a quorum can elect a leader, unless one of its nodes leads",
 }
 
 

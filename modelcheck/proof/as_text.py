@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.proof.solvers import UNDECIDED
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
+from oneleader.modelcheck.render.labels import describe_property, describe_timers, format_property_list, label_property
 from oneleader.modelcheck.render.layout import count, format_heading, format_section, format_table
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
@@ -43,10 +44,12 @@ def describe_proof(
         yield from format_table([row for part in proof.parts for row in _list_size_rows(part)])
     yield ""
     yield from format_section("Proved", () if is_violated else _list_proved(proof))
+    recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
     yield from format_section(
-        "Recovery", _list_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
+        "Recovery", _list_recovery(recovered, lambda name: format_property_list(proof.original, [name]))
     )
     yield from format_section("Assumptions", _list_assumptions(proof, wrong))
+    yield from format_section("Timers", describe_timers(proof.original))
     yield from format_section("Not covered", _list_gaps(proof, wrong))
     yield from format_section("Warning", (warning.strip() for warning in warnings))
     if is_violated:
@@ -92,14 +95,14 @@ def _list_proved(proof: Proof) -> Iterator[str]:
     for part in proof.parts:
         if any(size.proved for size in part.sizes):
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
-            names += [] if part.without else [_label(FAILURE)]
-            scope = "" if part.shown else f"for {'; '.join(size.description for size in part.sizes if size.proved)}: "
-            yield scope + ", ".join(names) + _describe_restriction(part)
+            names += [] if part.without else [FAILURE]
+            scope = "" if part.shown else f" for {'; '.join(size.description for size in part.sizes if size.proved)}"
+            yield from (describe_property(proof.original, name) + _describe_restriction(part) + scope for name in names)
 
 
-def _list_recovery(proved: Sequence[tuple[str, int | None]]) -> list[str]:
-    meaning = "Recovery is possible from every reachable state, but the proof does not say how long it takes."
-    return [*describe_recovery(proved), meaning] if proved else []
+def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> list[str]:
+    meaning = "Each goal can be reached from every reachable state. The proof sets no time limit."
+    return [*describe_recovery(proved, label), meaning] if proved else []
 
 
 def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
@@ -134,27 +137,24 @@ def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     names = proof.not_decided
     provable = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
     if unproved := [name for name in names if name in provable]:
-        yield f"not proved for all requested sizes: {', '.join(map(_label, unproved))}"
+        yield f"not proved for all requested sizes: {', '.join(map(label_property, unproved))}"
     partly_proved = {recovery.goal for recovery in proof.recovery}
     if incomplete := [name for name in names if name in partly_proved]:
-        yield f"proved only for the sizes above: {', '.join(incomplete)}"
+        yield f"cluster sizes other than those listed above, for {format_property_list(proof.original, incomplete)}"
     electing = {recovery.size for recovery in proof.recovery if recovery.goal in ELECTION_GOALS}
     missing = [size.description for size in proof.sizes if size.size not in electing]
     if missing and proof.original.leader is not None:
-        yield "that a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
+        yield "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
     if others := [name for name in names if name not in provable | partly_proved]:
-        yield f"liveness and reachability (use `oneleader check`): {', '.join(others)}"
-
-
-def _label(name: str) -> str:
-    return "no runtime errors" if name == FAILURE else name
+        yield "these liveness properties and sanity checks, which need `oneleader check`:"
+        yield from (f"  {describe_property(proof.original, name)}" for name in others)
 
 
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
     if any(size.proved for part in proof.parts for size in part.sizes):
         yield f"induction, with no bound on terms, steps or messages ({proof.solver}, {seconds:.1f} s)"
         if inferred := sum(len(part.found) for part in proof.parts):
-            yield f"the proof adds {count(inferred, 'invariant clause')} to the spec" + (
+            yield f"the inductive invariant needs {count(inferred, 'clause')} that the spec lacks" + (
                 "" if verbose else " (see --verbose)"
             )
 
@@ -215,7 +215,9 @@ def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
     proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
     unknown = _join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
     if proof.proved:
-        return f"{name}: proved for {proved}" + _describe_scope(proof)
+        general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
+        recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
+        return f"{name}: proved safe for {_join_sizes(general) or proved}" + (f"; {recovery}" if recovery else "")
     return f"{name}: unknown" + (f" for {unknown} (proved for {proved})" if proved else "")
 
 
@@ -227,13 +229,6 @@ def _join_sizes(descriptions: Sequence[str]) -> str:
     if not all(description[0].isdigit() for description in leading):
         return "; ".join(descriptions)
     return f"{', '.join(description.split()[0] for description in leading)} and {last}"
-
-
-def _describe_scope(proof: Proof) -> str:
-    if proof.recovery:
-        proved = [(recovery.goal, recovery.size) for recovery in proof.recovery]
-        return f" (safety; {summarize_recovery(proved)})"
-    return " (safety only)" if proof.not_decided or proof.original.leader is not None else ""
 
 
 def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str]:
@@ -265,4 +260,4 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
 
 def _describe_claim(claim: Claim) -> str:
     restriction = f", without {', '.join(claim.without)}" if claim.without else ""
-    return f"for {'; '.join(claim.sizes)}{restriction}: {', '.join(map(_label, claim.properties))}"
+    return f"for {'; '.join(claim.sizes)}{restriction}: {', '.join(map(label_property, claim.properties))}"

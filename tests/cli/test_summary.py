@@ -79,6 +79,21 @@ def test_check_prints_one_column_per_model_and_the_verdict_last(counter: Path) -
     ]
 
 
+def test_check_shows_a_description_and_names_the_property_only_if_needed(counter: Path) -> None:
+    counter.write_text(COUNTER.replace("safety small", 'safety small "the count stays low"'), encoding="utf-8")
+    described = run_cli("check", counter).stdout
+    assert '"the count stays low" holds holds' in unwrap(described)
+    assert "small" not in described
+    for options, result in ((("--property", "small"), "holds holds"), (("--within", "1 node, count <= 6"), "violated")):
+        assert f'small {result} "the count stays low"' in unwrap(run_cli("check", counter, *options).stdout)
+
+
+def test_check_explains_timers_with_their_comments(tmp_path: Path) -> None:
+    spec = tmp_path / "alarm.elect"
+    spec.write_text(re.sub(r"timer (\w+):.*", r"\g<0>  # time until it rings", TIMED), encoding="utf-8")
+    assert re.search(r"Timers: \w+: time until it rings", unwrap(run_cli("check", spec).stdout))
+
+
 def test_check_prints_engine_statistics_only_with_verbose(counter: Path) -> None:
     brief, verbose = run_cli("check", counter).stdout, run_cli("check", counter, "--verbose").stdout
     assert "engine:" not in brief
@@ -130,8 +145,8 @@ def test_check_suggests_fairness_if_the_spec_has_none(counter: Path) -> None:
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout
-    assert "liveness and reachability (use `oneleader check`): counted" in unwrap(proved)
-    assert proved.endswith("counter: proved for 2 nodes (safety; recovery for 2 nodes: counts)\n")
+    assert "which need `oneleader check`: counted" in unwrap(proved)
+    assert proved.endswith("counter: proved safe for 2 nodes; 1 recovery claim proved for 2 nodes\n")
     rechecked = run_cli("recheck", tmp_path / "certificate").stdout
     assert "Not claimed: counted" in unwrap(rechecked)
     assert rechecked.endswith("counter: the certificate holds\n")

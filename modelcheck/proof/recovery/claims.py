@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
 
@@ -10,24 +11,21 @@ DISCLAIMER = "the goal can be reached from every reachable state, but the proof 
 """Part of a certificate's `report.md`, which `recheck` compares exactly."""
 ELECTION_CLAIMS = {
     CAN_ELECT: "any surviving quorum can elect a new leader",
-    CAN_ELECT_OR_HAS_LEADER: "any surviving quorum can elect a new leader or contains the current one",
+    CAN_ELECT_OR_HAS_LEADER: "any surviving quorum can elect a leader, unless one of its nodes already leads",
 }
 
 
-def describe_recovery(proved: Sequence[tuple[str, int | None]]) -> Iterator[str]:
-    """Yield one line for each goal, with the sizes for which it is proved."""
+def describe_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> Iterator[str]:
+    """Yield one line for each goal, with the sizes for which it is proved. `label` formats the name of a property."""
     for goal, sizes in _group_sizes_by_goal(proved).items():
-        yield f"{ELECTION_CLAIMS.get(goal, goal)} ({_format_sizes(sizes)})"
+        yield f"{ELECTION_CLAIMS.get(goal) or label(goal)} ({_format_sizes(sizes)})"
 
 
 def summarize_recovery(proved: Sequence[tuple[str, int | None]]) -> str:
     """Summarize the proved goals by their sizes, which may be fewer than those of the safety proof."""
-    claims_by_sizes: dict[str, list[str]] = {}
-    for goal, sizes in _group_sizes_by_goal(proved).items():
-        claims_by_sizes.setdefault(_format_sizes(sizes), []).append(ELECTION_CLAIMS.get(goal, goal))
+    claims_by_sizes = Counter(map(_format_sizes, _group_sizes_by_goal(proved).values()))
     return "; ".join(
-        f"recovery for {sizes}: {claims[0]}" if len(claims) == 1 else f"{len(claims)} recovery goals for {sizes}"
-        for sizes, claims in claims_by_sizes.items()
+        f"{claims} recovery claim{'s' * (claims > 1)} proved for {sizes}" for sizes, claims in claims_by_sizes.items()
     )
 
 

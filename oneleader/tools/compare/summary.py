@@ -101,7 +101,9 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
     yield "A failure is tolerated if the other nodes can elect a leader from every reachable state."
     yield "That does not say how long the election takes."
     if comparison.any_number_goal is not None:
-        goal = "elect a leader" + ("" if comparison.any_number_goal == CAN_ELECT else " or keep the current one")
+        goal = "elect a leader" + (
+            "" if comparison.any_number_goal == CAN_ELECT else ", unless one of its nodes already leads"
+        )
         yield f"A connected majority can always {goal} (proved for 2 or more nodes)."
     sizes = comparison.of_sizes
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
