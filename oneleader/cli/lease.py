@@ -201,3 +201,4 @@ def _escape(text: str) -> str:
 def _print_trace(analysis: Analysis) -> None:
     if analysis.trace is not None:
         show_trace(analysis.trace, CHART)
+        print()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.modelcheck.render.layout import format_section
 from oneleader.tools.lease.analysis import Analysis, Question, TimeBound
 from oneleader.tools.lease.electors import Elector, TtlElector
 from oneleader.tools.lease.report import EXIT_UNDECIDED, ProgramReport
@@ -40,7 +41,7 @@ def format_condition(report: ProgramReport) -> Iterator[str]:
     if report.uncertain_defaults:
         options = " ".join(f"--{name} TIME" for name in report.uncertain_defaults)
         label = "UNKNOWN: " if report.exit_status == EXIT_UNDECIDED else ""
-        yield f"  {label}this verdict rests on defaults that an unread source may replace; pass {options}"
+        yield f"  {label}this verdict assumes defaults that an unread source may override; pass {options}"
 
 
 def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool = False) -> Iterator[str]:
@@ -49,13 +50,9 @@ def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool =
     The lines of a partial analysis are a prefix of those of the complete one.
     """
     settings = analysis.settings
-    yield f"{elector.name}, with {elector.library} (test other libraries with `oneleader try`)"
-    drain, delay = format_duration(settings.drain), format_duration(settings.delay)
-    yield f"  {elector.describe(settings)}; work stops within {drain}, a message takes up to {delay}"
-    if analysis.effective_duration != settings.duration:
-        yield f"  the effective lease is {format_duration(analysis.effective_duration)}: {elector.adjustment}"
+    yield f"{elector.name}: {_state_verdict(elector, analysis)}"
     if is_conditional:
-        yield "  PROVIDED THAT the sources that were not read leave these settings unchanged:"
+        yield "  PROVIDED THAT the sources that were not read leave these settings unchanged"
     yield from _format_safety(elector, analysis)
     if analysis.answered < Question.FAILOVER:
         return
@@ -68,39 +65,60 @@ def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool =
     if analysis.answered < Question.STALL:
         return
     if analysis.tolerated_stall is None:
-        yield f"  the leader can lose its lease even if {elector.server_label} never stalls"
+        yield f"  the leader can lose its lease even while {elector.server_label} responds normally"
     else:
         stall = format_duration(analysis.tolerated_stall)
-        yield f"  the leader keeps its lease if {elector.server_label} stalls for up to {stall}"
-    yield from (f"  {part}" for part in analysis.method.split("; "))
+        yield f"  the leader keeps its lease if {elector.server_label} stops responding for up to {stall}"
+    yield ""
+    yield from format_section("Settings", _list_settings(elector, analysis))
+    yield from format_section(
+        "Assumptions",
+        [
+            f"the program uses {elector.library} (test other libraries with `oneleader try`)",
+            f"its work stops within {format_duration(settings.drain)} after it loses leadership (--drain)",
+            f"a request or reply takes up to {format_duration(settings.delay)} (--api-delay)",
+        ],
+    )
+    yield from format_section("Method", analysis.method.split("; "))
 
 
-def _format_safety(elector: Elector, analysis: Analysis) -> Iterator[str]:
+def _list_settings(elector: Elector, analysis: Analysis) -> Iterator[str]:
+    yield elector.describe(analysis.settings)
+    if analysis.effective_duration != analysis.settings.duration:
+        yield f"the effective lease is {format_duration(analysis.effective_duration)}: {elector.adjustment}"
+
+
+def _state_verdict(elector: Elector, analysis: Analysis) -> str:
     drift = analysis.settings.drift
     clocks = "no clock drift" if drift is None else f"clock drift of at most {drift[0]} in {drift[1]}"
     if not analysis.split_brain:
-        yield f"  no split brain, assuming no process pauses and {clocks}"
-        if analysis.unsafe_pause is not None:
-            yield f"  a pause of {format_duration(analysis.unsafe_pause)} can cause split brain: fence the writes"
-        return
+        return f"no split brain, assuming no process pauses and {clocks}"
     # The model checker has a counterexample, so its headline need not wait for the overlap to be measured.
     if analysis.overlap == TimeBound(0) and not isinstance(elector, TtlElector):
-        yield f"  SPLIT BRAIN is not ruled out: the lease leaves no margin, even with no process pauses and {clocks}"
-        yield "    another leader can start at the very moment when the old one stops"
-    else:
-        yield f"  SPLIT BRAIN: two leaders can be active at once, even with no process pauses and {clocks}"
+        return f"SPLIT BRAIN is not ruled out: the lease leaves no margin, even with no process pauses and {clocks}"
+    return f"SPLIT BRAIN: two leaders can be active at once, even with no process pauses and {clocks}"
+
+
+def _format_safety(elector: Elector, analysis: Analysis) -> Iterator[str]:
+    if not analysis.split_brain:
+        if analysis.unsafe_pause is not None:
+            pause = format_duration(analysis.unsafe_pause)
+            yield f"  a pause of {pause} can cause split brain, so protect the leader's writes with fencing tokens"
+        return
+    if analysis.overlap is not None:
+        overlap = _format_bound(analysis.overlap)
         if analysis.overlap == TimeBound(0) and elector.stops_when_cut_off:
-            yield "    another leader can start at the very moment when the old one stops"
-        elif analysis.overlap is not None and not isinstance(elector, TtlElector):
-            yield f"    for up to {_format_bound(analysis.overlap)}"
-        elif analysis.overlap is not None and elector.stops_when_cut_off:
-            yield f"    for up to {_format_bound(analysis.overlap)} after the network stops losing messages"
-        elif analysis.overlap is not None:
-            yield f"    for as long as the old leader is cut off, and up to {_format_bound(analysis.overlap)} more"
+            yield "  another leader can start at the very moment when the old one stops"
+        elif not isinstance(elector, TtlElector):
+            yield f"  both can be active for up to {overlap}"
+        elif elector.stops_when_cut_off:
+            yield f"  both can stay active for up to {overlap} after the network stops losing messages"
+        else:
+            yield f"  both can be active for as long as the old leader is cut off, and up to {overlap} more"
+    yield from (f"  {note}" for note in analysis.split_brain_notes)
     if analysis.safe_duration is not None:
         argument = f"{elector.option} {format_argument(analysis.safe_duration)}"
-        yield f"    a lease of {format_duration(analysis.safe_duration)} prevents split brain: {argument}"
-    yield from (f"    {note}" for note in analysis.split_brain_notes)
+        yield f"  a lease of {format_duration(analysis.safe_duration)} prevents split brain: {argument}"
 
 
 def _format_bound(bound: TimeBound) -> str:

@@ -25,7 +25,7 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.tools.lease import client_go_timing as timing
 from oneleader.tools.lease.analysis import Analysis, TimeBound
 from oneleader.tools.lease.checks import CheckResult, Query, load_spec, run_query
-from oneleader.tools.lease.electors import Elector
+from oneleader.tools.lease.electors import CHANNEL_BOUND, Elector
 from oneleader.tools.lease.settings import SECOND, Settings, SettingsError, format_duration
 
 RENEWAL_SPEC = Path(__file__).with_name("client_go_renewal.elect")
@@ -94,7 +94,7 @@ def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = Non
         unsafe_pause=None,
         failover=None if failover is None else TimeBound(ceil(failover)),
         tolerated_stall=(ceil(fatal_stall / effective.tick) - 1) * effective.tick if fatal_stall > 0 else None,
-        method="the durations above are calculated from client-go's algorithm",
+        method="durations calculated from client-go's algorithm",
         failover_note=_explain_timeout(settings) if failover is None else None,
     )
     return _add_verdict(analysis, query, result)
@@ -105,7 +105,12 @@ def _add_verdict(analysis: Analysis, query: Query, result: CheckResult) -> Analy
     settings = analysis.settings
     worst, overlap = timing.WorstCase.from_settings(settings), timing.compute_overlap(settings)
     step = format_duration(query.tick)
-    scope = f"within {query.bounds}, time steps of {step}"
+    processes = (
+        "2 clients, at most 3 writes to the Lease"
+        if settings.release_on_cancel
+        else "1 leader, 1 standby, at most 4 distinct renewal timestamps"
+    )
+    scope = f"with {processes}, {CHANNEL_BOUND}, and time steps of {step}"
     check = f"verdict model-checked {scope}"
     if overlap >= 0:
         if result.holds:
@@ -177,7 +182,7 @@ def _explain_split_brain(settings: Settings, worst: timing.WorstCase) -> Iterato
         yield "an established leader that is cut off stops in time"
     elif worst.stop_after_partition < worst.lease:
         yield "cause: the leader learns late that a renewal succeeded (one lost reply is enough), and is then cut off"
-        yield "if its last renewal was answered promptly, a leader that is cut off stops in time"
+        yield "a partition alone is not enough: if the last renewal was answered promptly, the leader stops in time"
     else:
         yield "cause: a leader that is cut off can still be active when its lease expires"
         if settings.retry < SECOND:

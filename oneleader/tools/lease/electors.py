@@ -11,6 +11,8 @@ from oneleader.tools.lease.settings import SECOND, Settings, SettingsError, form
 Name = Literal["kubernetes", "etcd", "zookeeper", "consul", "redis"]
 ZOOKEEPER_TICK_TIME = 2 * SECOND
 """The `tickTime` of ZooKeeper's sample configuration. Sessions expire at multiples of it."""
+CHANNEL_BOUND = "1 message at a time in each direction of a connection"
+"""The bound `channel <= 1` in plain words."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -44,6 +46,7 @@ class TtlElector(Elector):
         spec: The name of the spec. Its clients have the variables `leading` and `working`.
         server: The server's process type in the spec.
         bounds: The model configuration to check.
+        scope: The same configuration in plain words.
         timers: Returns the duration of each timer of the spec.
         has_lossy_failover: Whether messages can be lost in the failover check. That costs a polling client one retry,
             but a watching client a whole renewal period.
@@ -57,6 +60,7 @@ class TtlElector(Elector):
     spec: str
     server: str
     bounds: str
+    scope: str
     timers: Callable[[Settings], Mapping[str, str]]
     has_lossy_failover: bool = True
     remedy: str = "stop the work sooner, or fence its writes"
@@ -102,6 +106,7 @@ ETCD = TtlElector(
     spec="etcd_election",
     server="server",
     bounds="2 clients, 1 server, revision <= 2, channel <= 1",
+    scope=f"2 clients, at most 2 keys created, and {CHANNEL_BOUND}",
     timers=_make_etcd_timers,
     has_lossy_failover=False,
     remedy="stop before `Session.Done()` is closed, or use `Election.Rev()` as a fencing token",
@@ -133,6 +138,7 @@ ZOOKEEPER = TtlElector(
     spec="curator_latch",
     server="server",
     bounds="2 clients, 1 server, zxid <= 2, channel <= 1",
+    scope=f"2 clients, at most 2 znodes created, and {CHANNEL_BOUND}",
     timers=_make_curator_timers,
     has_lossy_failover=False,
     min_ttl=2 * ZOOKEEPER_TICK_TIME,
@@ -166,6 +172,7 @@ CONSUL = TtlElector(
     spec="consul_lock",
     server="server",
     bounds="2 clients, 1 server, index <= 2, channel <= 1",
+    scope=f"2 clients, at most 2 lock acquisitions, and {CHANNEL_BOUND}",
     timers=_make_consul_timers,
     remedy="stop the work yourself when no renewal has succeeded for one TTL, or fence its writes",
     min_ttl=10 * SECOND,
@@ -192,10 +199,13 @@ REDIS = TtlElector(
     library="redis-py's `Lock`",
     server_label="Redis",
     defaults=Settings(30_000, 0, 0, 1_000, 1_000),
-    describe=lambda settings: f"TTL {format_duration(settings.duration)}, renewal period and renewal timeout TTL/3",
+    describe=lambda settings: (
+        f"TTL {format_duration(settings.duration)}, renewal interval and renewal timeout of a third of the TTL each"
+    ),
     spec="redis_lock",
     server="redis",
     bounds="2 clients, 1 redis, last <= 2, channel <= 1",
+    scope=f"2 clients, at most 2 lock acquisitions, and {CHANNEL_BOUND}",
     timers=_make_redis_timers,
 )
 

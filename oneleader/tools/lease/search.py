@@ -24,7 +24,8 @@ NO_SPLIT_BRAIN, LEADER_STAYS, OVERLAP_ENDS, FAILS_OVER = PROPERTY_NAMES = (
     "somebody_works",
 )
 PROPERTIES = f"""
-safety {NO_SPLIT_BRAIN}: forall c, d in {CLIENT}: c.working and d.working implies c == d
+safety {NO_SPLIT_BRAIN} "at most one client does the leader's work at any time":
+    forall c, d in {CLIENT}: c.working and d.working implies c == d
 step {LEADER_STAYS} at {CLIENT}: leading implies next(leading)
 recovers {OVERLAP_ENDS} within 60 min: forall c, d in {CLIENT}: c.working and d.working implies c == d
 recovers {FAILS_OVER} with one {CLIENT} within 60 min: exists c in {CLIENT}: c.working
@@ -96,7 +97,7 @@ def analyze_ttl(
         unsafe_pause=None,
         failover=None,
         tolerated_stall=None,
-        method=f"model-checked within {elector.bounds}",
+        method=f"model-checked with {elector.scope}",
         answered=Question.SPLIT_BRAIN,
     )
     on_answer(analysis)
@@ -123,9 +124,9 @@ def analyze_ttl(
 
 def _advise(elector: TtlElector, ttl: int, safe_ttl: int | None) -> Iterator[str]:
     if safe_ttl is None:
-        yield f"even --ttl {format_argument(MAX_TTL_FACTOR * ttl)} is not long enough: {elector.remedy}"
+        yield f"even --ttl {format_argument(MAX_TTL_FACTOR * ttl)} does not prevent it: {elector.remedy}"
     elif elector.clamp(safe_ttl) < safe_ttl:
-        yield f"the server must be configured to allow that: {elector.adjustment}"
+        yield f"a safe TTL needs a change to the server's configuration: {elector.adjustment}"
 
 
 def _to_bound(result: CheckResult) -> TimeBound | None:

@@ -143,10 +143,13 @@ def test_lease_without_margin_is_not_reported_as_an_overlap() -> None:
 @needs_compiler
 @pytest.mark.parametrize(
     ("arguments", "line"),
-    [("kubernetes", "for up to 9 s"), ("etcd --ttl 2s", "for up to 3 s after the network stops losing messages")],
+    [
+        ("kubernetes", "both can be active for up to 9 s"),
+        ("etcd --ttl 2s", "both can stay active for up to 3 s after the network stops losing messages"),
+    ],
 )
 def test_overlap_says_what_it_measures(arguments: str, line: str) -> None:
-    assert f"    {line}" in run_lease(*arguments.split()).stdout.splitlines()
+    assert f"  {line}" in run_lease(*arguments.split()).stdout.splitlines()
 
 
 @needs_compiler
