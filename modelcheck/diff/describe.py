@@ -24,7 +24,7 @@ def explain_divergence(run: DivergentRun, mine: str, other: str) -> Trace | None
     if not run.events:
         begins = f"{other} starts differently: it sends other messages, or has another leader"
         return replace(trace, shows=Explanation(f"only {mine} has this initial state", begins))
-    text = f"{other} behaves the same until step {len(trace)}, where it does this instead:"
+    text = f"{other} behaves the same until step {len(trace)}, where the same event has this effect instead:"
     return replace(trace, shows=Explanation(f"only {mine} has this run", text, tuple(_describe_alternative(run))))
 
 
@@ -41,7 +41,7 @@ def _describe_alternative(run: DivergentRun) -> Iterator[str]:
     assert both is not None and successor.state is not None
     yield (
         ", ".join((*describe_changes(model, both.other, successor.state), *describe_sends(model, successor.sent)))
-        or "nothing"
+        or "no change of state, and no message sent"
     )
     was, now = dict(iter_leaders(model, both.other)), dict(iter_leaders(model, successor.state))
     yield from (f"{name} leads with token {token}" for name, token in now.items() if was.get(name) != token)

@@ -12,6 +12,7 @@ from oneleader.modelcheck.mutations.classify import (
     UnclassifiedMutant,
 )
 from oneleader.modelcheck.mutations.survey import Survey
+from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.wrapping import wrap_list
 
@@ -39,9 +40,11 @@ def report(survey: Survey) -> Iterator[str | Trace]:
     total = len(survey.judged) + len(survey.untried)
     protocol = survey.protocol
     yield f"{protocol.name}: {total} mutants: {', '.join(counts)}"
+    yield "  a mutant is killed if it violates a property, and survives if it changes the behaviour but violates none"
     yield f"  spec {protocol.source.sha256[:12]}; {survey.seconds:.0f} s"
     for asked in survey.asked:
-        yield f"  check {asked.check.name}" + (f": not used, {asked.why_not}" if asked.why_not else "")
+        origin = "the bounds of --within" if asked.check.name == "command_line" else f"check {asked.check.name}"
+        yield f"  {origin}" + (f": not used, {asked.why_not}" if asked.why_not else "")
         if asked.left_out and not asked.why_not:
             yield (
                 f"    skipped, because they are not known to hold for the original spec: {', '.join(asked.left_out)}"
@@ -98,7 +101,7 @@ def _format_equivalent(survey: Survey) -> Iterator[str]:
                 yield from (f"    {line}" for line in _format_mutation(result))
     reached = sorted({bound for _, fate in alike for bound in fate.reached})
     if reached:
-        yield f"  (reached {', '.join(reached)}; runs beyond that are not covered)"
+        yield f"  (they may differ in runs that exceed {', '.join(reached)})"
 
 
 def _format_unknown(survey: Survey) -> Iterator[str]:
@@ -124,10 +127,12 @@ def _format_killed(survey: Survey) -> Iterator[str]:
     if not lines_by_property:
         return
     yield ""
-    yield "Killed, by the first property that fails:"
+    yield "Killed mutants, by the first property that fails:"
     width = max(map(len, lines_by_property))
     for name, lines in sorted(lines_by_property.items(), key=lambda item: -len(item[1])):
         line_numbers = [str(line) for line in dict.fromkeys(sorted(lines))]
         first, *more = wrap_list(line_numbers, LINE_COLUMNS - width - 20)
-        yield f"  {name:<{width}} {len(lines):>4}  lines {first}"
+        yield f"  {name:<{width}} {len(lines):>4}  {'lines' if len(line_numbers) > 1 else 'line'} {first}"
         yield from (" " * (width + 15) + line for line in more)
+        if description := quote_description(survey.protocol, name):
+            yield f"    {description}"

@@ -9,6 +9,7 @@ from typing import assert_never
 from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process
 from oneleader.modelcheck.refinement.verdict import MAX_SEARCH_STATES, Refinement
+from oneleader.modelcheck.render.labels import describe_property, format_property_list
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.handlers import EventEffect
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState
@@ -16,10 +17,7 @@ from oneleader.modelcheck.semantics.reference import crash_process
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_sends, describe_step
 from oneleader.modelcheck.traces.trace import Explanation, Trace
-from oneleader.modelcheck.traces.wrapping import wrap_list
 from oneleader.spec.show import show_value
-
-LINE_COLUMNS = 96
 
 
 def report(refinement: Refinement) -> Iterator[str | Trace]:
@@ -67,19 +65,20 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
     pair = refinement.pair
     full, core = pair.full.name, pair.core.name
     yield (
-        f"every step of {full} is a step of {core} or a stuttering step, with no bound on numbers, steps or messages"
+        f"every step of {full} is a step of {core} or leaves its state unchanged (no bound on terms, steps or messages)"
     )
     if invariants := dict.fromkeys(name for item in refinement.sizes for name in item.invariants):
-        yield f"invariants proved and used: {', '.join(invariants)}"
+        yield f"invariants proved and used: {format_property_list(pair.full, invariants)}"
     if unknown := [item.name for item in pair.full.messages if not pair.declares_message(item.name)]:
         yield f"messages that {core} does not have: {', '.join(unknown)}"
     follow, left = find_inherited_properties(pair)
-    yield f"if proved for {core} at the same size, these properties hold for {full} under the refinement mapping:"
-    yield from (f"  {line}" for line in wrap_list(list(follow), LINE_COLUMNS))
+    yield f"{full} inherits each of these properties that is proved for {core} at the same size:"
+    yield from (f"  {describe_property(pair.core, name)}" for name in follow)
     for why in dict.fromkeys(left.values()):
-        yield f"not carried over: {', '.join(name for name in left if left[name] == why)} ({why})"
+        names = format_property_list(pair.core, (name for name in left if left[name] == why))
+        yield f"not inherited: {names} ({why})"
     if refinement.not_decided:
-        yield f"not checked in {full}: {', '.join(refinement.not_decided)}"
+        yield f"not checked in {full}: {format_property_list(pair.full, refinement.not_decided)}"
 
 
 def describe_unmatched_step(stray: UnmatchedStep) -> Iterator[str]:

@@ -108,7 +108,7 @@ def read_trace(text: str, protocol: Protocol) -> SavedTrace:
     except (msgspec.DecodeError, RecursionError) as error:
         if re.search(rf'"{FORMAT}"\s*:', text.partition("\n")[0]):
             raise TraceError("this trace was recorded by a node; use `oneleader validate-trace` for it") from None
-        raise TraceError(f"not a valid trace file: {error}") from None
+        raise TraceError(f"not a valid trace file: {error}; save one with `oneleader check --trace FILE`") from None
     if file.calm_after is not None:
         version = BOUNDED_RESPONSE_VERSION
     elif file.at_rest is None:

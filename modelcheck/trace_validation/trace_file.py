@@ -241,7 +241,8 @@ def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, Histor
             if runs and (number == len(lines) or _BEGINS in lines[number]) and not _is_complete_json(line):
                 runs[-1].cut = number  # The process was killed while writing this line.
                 continue
-            raise InvalidTraceError(file, number, f"invalid step: {error}") from None
+            hint = "" if runs else "; expected a file that a node recorded with its `trace` setting"
+            raise InvalidTraceError(file, number, f"invalid step: {error}{hint}") from None
         if not runs:
             raise InvalidTraceError(file, number, "a step appears before the header line")
         if runs[-1].cut is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import assert_never
 
+from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
 from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer
@@ -26,7 +27,13 @@ def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
     else:
         yield from _describe_rollout(upgrade, old, new)
     if upgrade.not_decided:
-        yield f"  not checked during the upgrade: {', '.join(upgrade.not_decided)}"
+        yield f"  not checked during the upgrade: {_summarize_unchecked(upgrade)}"
+
+
+def _summarize_unchecked(upgrade: Upgrade) -> str:
+    declared = {claim.name for spec in (upgrade.old, upgrade.new) for claim in spec.properties}
+    standard = [label_property(name) for name in upgrade.not_decided if name not in declared]
+    return ", ".join([*standard, *(["the properties that the two specs declare"] if declared else [])])
 
 
 def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:

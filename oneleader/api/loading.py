@@ -63,7 +63,8 @@ def find_spec_file(spec: Path) -> Path:
         reject_missing_suffix(spec)
     if not file.exists():
         names = " or ".join(f"`{name}`" for name in suggest_spec_names(spec))
-        suggestion = f"; did you mean the built-in spec {names}?" if names else ""
+        hint = "" if spec.suffix or len(spec.parts) > 1 else "; `oneleader specs` lists the built-in specs"
+        suggestion = f"; did you mean the built-in spec {names}?" if names else hint
         raise InputError(f"{spec}: No such file or directory{suggestion}")
     return file
 

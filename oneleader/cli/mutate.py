@@ -22,6 +22,7 @@ from oneleader.modelcheck.mutations.as_text import report
 from oneleader.modelcheck.mutations.classify import MutantResult, SurvivingMutant, UnclassifiedMutant
 from oneleader.modelcheck.mutations.survey import OriginalViolatedError, Survey, SurveyRun
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
+from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
@@ -80,8 +81,8 @@ def _test_mutants(
             return work.test_mutants()
         except OriginalViolatedError as error:
             fail(
-                f"{request.spec} is violated even without mutations: {error}; run `oneleader check "
-                f"{request.spec}` for details"
+                f"{request.spec} is violated even without mutations ({format_violation(str(error))}); "
+                f"run `oneleader check {request.spec}` for details"
             )
         except EngineUnavailableError as error:
             fail(str(error))

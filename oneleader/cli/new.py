@@ -17,6 +17,6 @@ def run(request: NewOptions) -> None:
     except ValueError as problem:
         fail(str(problem))
     if path.exists():
-        fail(f"{path} already exists; nothing was written")
+        fail(f"{path} already exists; choose another name, or another file with --out")
     write(path, text)
     print(f"Created {path}. Next, run: oneleader check {path}")

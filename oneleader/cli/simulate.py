@@ -19,6 +19,7 @@ from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.cli.simulation_options import parse_cluster_row, parse_timer_durations
 from oneleader.cli.validate_trace import show_refusal, with_other
+from oneleader.modelcheck.render.labels import format_property_list
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.runtime.durations import DurationError, parse_duration_range
 from oneleader.runtime.simulation.world import Link
@@ -166,7 +167,11 @@ def _print_failure(failure: FailingRun, request: SimulateOptions) -> None:
         show_refusal(failure.refusal)
     counted = failure.run.counted
     print(f"seed {counted.seed}: {failure.run.problem}, {counted.seconds * 1000:.1f} ms after the start")
-    print(f"  shrunk from {failure.drawn} faults and requests to:" if failure.schedule else "  no fault is needed")
+    print(
+        f"  of the run's {failure.drawn} faults and requests, these are enough to cause the failure:"
+        if failure.schedule
+        else "  the failure occurs even without faults"
+    )
     for event in failure.schedule:
         print(f"  {event}")
     print(f"  reproduce with: {_format_reproduction_command(request, counted.seed)}")
@@ -207,13 +212,13 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
     if not counted[-1].failed:
         if protocol.leader is not None and not total.elections:
             lines.append("  no leader was ever elected: either elections do not work, or they need a larger --seconds")
-        lines.append(f"  the spec allows all {total.steps:,} steps, and no checked property was violated")
+        lines.append(f"  all {total.steps:,} steps conform to the spec, and no checked property was violated")
         if skipped := list_skipped_properties(protocol, world):
             reason = "they concern time or messages in flight, or exclude some faults"
             reason = reason if world.before is None else "they describe one spec, and this cluster runs two"
-            lines.append(f"  properties not evaluated, because {reason}: {', '.join(skipped)}")
+            lines.append(f"  properties not evaluated, because {reason}: {format_property_list(protocol, skipped)}")
         if unchecked := list_non_safety_properties(protocol):
-            lines.append(f"  not checked: {', '.join(unchecked)}")
+            lines.append(f"  not checked: {format_property_list(protocol, unchecked)}")
         lines.append(
             "  simulation only samples runs; use `oneleader check` or `oneleader prove` for exhaustive results"
         )

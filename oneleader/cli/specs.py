@@ -10,8 +10,8 @@ from oneleader.cli.options.specs import ShowOptions, SpecsOptions
 from oneleader.spec.builtin import BROKEN, PROTOCOLS, list_builtin_specs, read_description
 
 HEADS = {
-    PROTOCOLS: "To begin from:",
-    BROKEN: "Broken, each in one way that people get wrong; `oneleader check` shows how:",
+    PROTOCOLS: "Correct specs, which you can use as a starting point:",
+    BROKEN: "Specs with one common bug each (`oneleader check NAME` shows the counterexample):",
 }
 
 
@@ -19,7 +19,7 @@ def run(request: SpecsOptions) -> None:
     """List the built-in specs, print one or copy one. An existing file is never overwritten."""
     if request.name is None:
         if request.copy is not None:
-            fail("--copy: say which one, as in: oneleader specs raft --copy my.elect")
+            fail("--copy: name the spec to copy, for example: oneleader specs raft --copy my.elect")
         _list_specs()
     elif request.copy is None:
         show.run(ShowOptions(Path(request.name)))
@@ -35,13 +35,13 @@ def _list_specs() -> None:
             for name, path in list_builtin_specs(folder).items():
                 print(f"  {name:<{width}}  {read_description(path)}")
             print()
-        print("oneleader specs NAME shows one, and --copy FILE copies it.")
+        print("To print a spec, run `oneleader specs NAME`. To copy it, add --copy FILE.")
 
 
 def _copy_spec(name: str, file: Path) -> None:
     with exit_on_error(name):
         content = resolve_spec(Path(name)).read_bytes()
     if file.exists():
-        fail(f"{file} is there already; nothing was written")
+        fail(f"{file} already exists; choose another file name")
     write_bytes(file, content)
-    print(f"{file} written; try: oneleader check {file}")
+    print(f"Created {file}. Next, run: oneleader check {file}")

@@ -263,7 +263,7 @@ def _format_report(
     ]
     failovers = sum(len(measurement.sample.elections) for measurement in measurements)
     windows = sum(measurement.windows for measurement in measurements)
-    done = f"{failovers:,} failovers and {windows:,} importance sampling windows simulated in {elapsed:.1f} s"
+    done = f"{failovers:,} failovers and {windows:,} samples of rare faults simulated in {elapsed:.1f} s"
     lines = [
         f"{protocol.name}: {len(measurements)} settings on {_format_sizes(ground)}, {done}",
         f"  spec {protocol.source.sha256[:12]}, seed {ground.seed}; {describe_world(ground.world)}",
@@ -273,7 +273,8 @@ def _format_report(
     ]
     text = "".join(f"{line}\n" for line in lines)
     text += format_table(list(zip(marks, rows, strict=True)))
-    text += "  * recommended; | on the Pareto front; o spec default; [95 % confidence interval]\n\n"
+    text += "  * recommended; o the spec's default; | no other setting is both faster and more stable (Pareto front)\n"
+    text += "  Brackets give 95 % confidence intervals.\n\n"
     advice_lines = format_advice(
         ground, recommendation, pareto_front, measurements[0], request.false_elections, len(measurements)
     )

@@ -97,7 +97,9 @@ def _print_result(result: ValidationResult, traces: tuple[Path, ...]) -> None:
             f"  {kinds}: external; its messages were accepted unchecked, and leadership was checked across all traces"
         )
     if result.silent:
-        print(f"  no trace of {', '.join(map(str, result.silent))}, and no message from there was received")
+        print(
+            f"  not covered: {', '.join(map(str, result.silent))} (no trace was given, and no other node heard from it)"
+        )
 
 
 def show_refusal(refusal: Refusal) -> None:
@@ -106,7 +108,8 @@ def show_refusal(refusal: Refusal) -> None:
         show_trace(refusal.trace, CHART)
         for number, place in enumerate(refusal.leading_up, 1):
             print(
-                f"  {number} is " + (f"{place.file}:{place.line}" if place else "a step that is missing from the trace")
+                f"  step {number} is "
+                + (f"recorded at {place.file}:{place.line}" if place else "missing from the trace")
             )
         print()
     print(f"{refusal.place.file}:{refusal.place.line}: the spec does not allow this step: {refusal.reason}")

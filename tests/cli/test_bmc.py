@@ -29,7 +29,7 @@ def test_bmc_clean_result_states_its_depth_bound() -> None:
     done = run("bmc", RAFT, "--depth", "3")
     assert done.returncode == CLEAN
     assert done.stdout.startswith("raft: no violation within 3 steps (spec ")
-    assert "3 nodes; numbers unbounded" in done.stdout
+    assert "3 nodes; no bound on terms" in done.stdout
     assert "network: loss, duplication, reordering; faults: restart" in done.stdout
     assert "z3 " in done.stdout and " queries, " in done.stdout
     assert "runs longer than 3 steps are not covered" in done.stdout
@@ -54,7 +54,7 @@ def test_bmc_supports_other_output_formats(form: str) -> None:
     done = run("bmc", BROKEN, "--format", form)
     assert done.returncode == VIOLATED
     assert "one_leader_per_token" in done.stdout
-    assert "numbers unbounded" not in done.stdout
+    assert "no bound on terms" not in done.stdout
 
 
 @pytest.mark.slow
@@ -72,9 +72,9 @@ def test_bmc_applies_size_network_fault_and_property_options() -> None:
         "--property", "one_leader_per_token",
     )  # fmt: skip
     assert done.returncode == CLEAN
-    assert "  2 nodes; numbers unbounded" in done.stdout and "  4 nodes; numbers unbounded" in done.stdout
+    assert "  2 nodes; no bound on terms" in done.stdout and "  4 nodes; no bound on terms" in done.stdout
     assert "network: reliable, in order on each link; faults: crash up to 1" in done.stdout
-    assert "checked: failure, one_leader_per_token" in done.stdout
+    assert "checked: no runtime errors, one_leader_per_token" in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -82,7 +82,7 @@ def test_builtin_specs_are_listed_shown_and_copied(tmp_path: Path) -> None:
     assert copy.read_text(encoding="utf-8") == text
     again = run_cli("specs", "ring", "--copy", str(copy))
     assert (again.returncode, copy.read_text(encoding="utf-8")) == (2, text)
-    assert "is there already" in again.stderr
+    assert "already exists" in again.stderr
     assert run_cli("specs", "--copy", str(copy)).returncode == 2
 
 

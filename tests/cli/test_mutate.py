@@ -35,7 +35,7 @@ def test_mutate_lists_survivors_first_with_traces(spec: Path) -> None:
     assert "mutants" in head
     assert rest.startswith("SURVIVED: line ")
     assert "only the mutant has this run" in rest
-    assert "Killed, by the first property that fails:\n" in rest
+    assert "Killed mutants, by the first property that fails:\n" in rest
     assert "  one_leader_per_token " in rest
 
 

@@ -43,7 +43,7 @@ def test_simulate_passes_correct_spec() -> None:
     lines = done.stdout.splitlines()
     assert re.fullmatch(r"raft: 8 runs of 5 nodes, 32\.0 simulated seconds in .*, first seed 1\)", lines[0])
     assert "faults (kill, power, full, pause, cut, partition)" in lines[1]
-    assert re.fullmatch(r"  the spec allows all [0-9,]+ steps, and no checked property was violated", lines[2])
+    assert re.fullmatch(r"  all [0-9,]+ steps conform to the spec, and no checked property was violated", lines[2])
     assert "only samples runs" in lines[-1]
 
 
@@ -61,7 +61,10 @@ def test_simulate_prints_replayable_counterexample(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert "│" in done.stdout and "now leads with token" in done.stdout
     assert "one_leader_per_token is false" in done.stdout
-    assert re.search(r"from [0-9]+ faults and requests to:\n +[0-9.]+ ms  [a-z -]+ node[123]", done.stdout)
+    assert re.search(
+        r"[0-9]+ faults and requests, these are enough to cause the failure:\n +[0-9.]+ ms  [a-z -]+ node[123]",
+        done.stdout,
+    )
     again = next(line for line in done.stdout.splitlines() if line.startswith("  reproduce with: ")).removeprefix(
         "  reproduce with: "
     )

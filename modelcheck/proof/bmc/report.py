@@ -27,6 +27,7 @@ from oneleader.modelcheck.render.json_parts import (
     to_builtins,
     with_description,
 )
+from oneleader.modelcheck.render.labels import format_property_list
 from oneleader.modelcheck.render.report import describe_model_faults, describe_network, time_to_json
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.checks import describe_sizes
@@ -153,20 +154,21 @@ def _describe_instance(instance: Instance) -> Iterator[str]:
     model, outcome = instance.model, instance.outcome
     protocol = model.protocol
     yield f"{protocol.name}: {describe_verdict(instance)} (spec {protocol.source.sha256[:12]})"
-    yield f"  {describe_sizes(model)}; numbers unbounded"
+    yield f"  {describe_sizes(model)}; no bound on terms or other numbers"
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     if protocol.clocks is not None:
         yield from (f"  {line}" for line in describe_timing(protocol.clocks, drifts=model.drifts))
     if not model.network.is_growing_set:
         yield "  links have unlimited capacity"
     if outcome is not None:
-        yield f"  {outcome.solver}: {outcome.queries} queries, {outcome.seconds:.2f} s"
+        queries = "1 query" if outcome.queries == 1 else f"{outcome.queries} queries"
+        yield f"  {outcome.solver}: {queries}, {outcome.seconds:.2f} s"
         if outcome.ended is BmcStatus.CLEAN:
             yield f"  runs longer than {format_step_count(outcome.steps)} are not covered"
     names = [name for _, name in list_searched_properties(model)]
-    yield f"  checked: {', '.join(names)}"
+    yield f"  checked: {format_property_list(protocol, names)}"
     if instance.not_decided:
-        yield f"  not decided: {', '.join(instance.not_decided)}"
+        yield f"  not decided: {format_property_list(protocol, instance.not_decided)}"
 
 
 # JSON ----------------------------------------------------------------------------------------------------------------

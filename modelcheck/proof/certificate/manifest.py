@@ -165,7 +165,9 @@ def read_manifest(folder: Path) -> CertificateContents:
     """Read and validate the manifest in `folder`. Raises InvalidCertificateError."""
     path = folder / MANIFEST
     if not path.is_file():
-        raise InvalidCertificateError(f"{folder} is not a certificate: it has no {MANIFEST}")
+        raise InvalidCertificateError(
+            f"{folder} is not a certificate: it has no {MANIFEST}; write one with `oneleader prove --out DIR`"
+        )
     try:
         text = json.loads(read_text(path))
         manifest = msgspec.convert(text, Manifest)

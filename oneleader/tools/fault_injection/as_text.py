@@ -20,7 +20,7 @@ def list_scenarios(schedules: Iterable[Schedule]) -> Iterator[str]:
     for schedule in schedules:
         yield f"{schedule.name}: {schedule.about}"
         for reason in schedule.reasons:
-            yield f"    {reason.sentence} ({reason.source})"
+            yield f'    why this can occur: "{reason.sentence}" ({reason.source})'
 
 
 def name_server(program: Program) -> str:
@@ -77,6 +77,7 @@ def draw_timeline(trial: TrialResult, copies: int, *, ascii_only: bool) -> Itera
         yield f"{'':6}  {drawn([struck.period], strikes, ' ')} {what}{whom}"
     numbers = [f"{end * tenth / 5:.1f}" for tenth in range(5)]
     yield f"{'':6}  {''.join(number.ljust(TIMELINE_COLUMNS // 5) for number in numbers)}{end:.1f} s"
+    yield f"{'':6}  ({works} the copy acts as the leader, {strikes} a fault is in effect)"
 
 
 def format_verdict(trial: TrialResult) -> str:
@@ -108,7 +109,7 @@ def summarize_trials(all_tried: Sequence[TrialResult]) -> Iterator[str]:
             name if played[name] == 1 else f"{name} ({times} of {played[name]})" for name, times in wrong.items()
         )
         if own:
-            yield f"{class_of}: {wrong.total()} of {len(own)} failed" + (f": {which}" if wrong else "")
+            yield f"scenarios {class_of}: {wrong.total()} of {len(own)} failed" + (f": {which}" if wrong else "")
     if untried:
         yield f"skipped: {', '.join(dict.fromkeys(result.schedule.name for result in untried))}"
     others = sorted({path for result in all_tried for path in result.others})

@@ -63,7 +63,7 @@ def infer_timer_roles(protocol: Protocol, election: str | None = None, heartbeat
     if elector is None:
         confirmed = protocol.leader.confirmed_by
         if confirmed is not None:
-            elector, why = confirmed.timer, f"leadership is confirmed within `{confirmed.timer}`"
+            elector, why = confirmed.timer, "the spec's `confirmed by` clause names it"
         else:
             elector = _require_single(
                 [name for name in changing if name != heartbeat], "--election-timer", timers, "starts elections"

@@ -171,8 +171,8 @@ def test_diff_trace_shows_what_the_other_spec_does() -> None:
     assert trace is not None and trace.shows is not None
     assert is_behaviour(trace)
     assert trace.shows.verdict == "only that has this run"
-    assert trace.shows.text == "this behaves the same until step 3, where it does this instead:"
-    assert trace.shows.clauses == ("nothing",)
+    assert trace.shows.text == "this behaves the same until step 3, where the same event has this effect instead:"
+    assert trace.shows.clauses == ("no change of state, and no message sent",)
 
 
 def test_diff_run_omits_steps_of_the_other_spec() -> None:

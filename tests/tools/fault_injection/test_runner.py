@@ -41,8 +41,8 @@ def test_summary_shows_failure_count_and_rerun_command() -> None:
     one, other = read("reset@0", OF_CONNECTIONS), read("paused@0-2", OF_CONNECTIONS)
     all_tried = [result(one, wrong=True), result(one, wrong=False), result(other, wrong=True)]
     assert list(summarize_trials(all_tried)) == [
-        "without process pauses: 1 of 2 failed: reset@0 (1 of 2)",
-        "with process pauses: 1 of 1 failed: paused@0-2",
+        "scenarios without process pauses: 1 of 2 failed: reset@0 (1 of 2)",
+        "scenarios with process pauses: 1 of 1 failed: paused@0-2",
     ]
     again = (
         "  reproduce with: oneleader try 'tcp://[::1]:2379' --schedule reset@0 --lease 2.5s --copies 3 "
@@ -57,7 +57,7 @@ def test_skipped_scenario_does_not_count_as_pass(monkeypatch: pytest.MonkeyPatch
         return replace(result(schedule, wrong=False), unplayed=SkipReason.UNDECIDED if schedule.is_computed else None)
 
     monkeypatch.setattr(runner, "run_trial", tried)
-    for others, said in (([], ""), (["--schedule", "calm"], "without process pauses: 0 of 1 failed\n")):
+    for others, said in (([], ""), (["--schedule", "calm"], "scenarios without process pauses: 0 of 1 failed\n")):
         found = run_cli("try", "kubernetes", "--schedule", "counterexample", *others, "--", "true")
         assert found.returncode == 3
         assert "\n  skipped\n" in found.output

@@ -57,7 +57,8 @@ def test_explicit_timer_roles_override_inference() -> None:
     with pytest.raises(TimerRolesError, match="cannot be both"):
         infer_timer_roles(raft, "election", "election")
     with pytest.raises(
-        TimerRolesError, match=r"^--heartbeat-timer: `election` is the election timer \(leadership is confirmed within"
+        TimerRolesError,
+        match=r"^--heartbeat-timer: `election` is the election timer \(the spec's `confirmed by` clause",
     ):
         infer_timer_roles(raft, heartbeat="election")
     assert "no other timer just sends messages" in infer_timer_roles(raft, "heartbeat").reason
