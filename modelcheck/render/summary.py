@@ -84,7 +84,7 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
         *format_section("Caveats", _list_caveats(explorations)),
         *format_section("Not covered", _list_gaps(verdicts, explorations)),
         *format_section("Larger bounds", beyond),
-        *format_section("Notes", (remark for exploration in explorations for remark in exploration.remarks)),
+        *format_section("Notes", _list_notes(columns, answer)),
         *format_section("Not reached", (line for verdict in verdicts for line in describe_coverage_gaps(verdict))),
         *(line for model, result in blocked for line in format_blocked_run(model, result)),
         *format_section("Next step", _list_next_steps(verdicts, blocked) if answer is not Answer.HOLDS else ()),
@@ -240,6 +240,15 @@ def _describe_old_message_caveat(explorations: Sequence[Exploration]) -> str:
         if names := [name for name, needs in users.items() if needs is is_certain]:
             clauses.append(f"{join_words(names)}: {condition} old messages can still arrive")
     return "; ".join(clauses)
+
+
+def _list_notes(columns: dict[Column, list[Exploration]], answer: Answer) -> Iterator[str]:
+    explorations = [exploration for searches in columns.values() for exploration in searches]
+    yield from (remark for exploration in explorations for remark in exploration.remarks)
+    names = _find_properties(explorations, Result.NOT_WITNESSED)
+    cells = {_format_cell(name, searches) for name in names for searches in columns.values()}
+    if answer is Answer.HOLDS and CELLS[Result.NOT_WITNESSED] in cells:
+        yield "A sanity check does not have to be reached in every column."
 
 
 def _list_caveats(explorations: Sequence[Exploration]) -> Iterator[str]:

@@ -88,6 +88,14 @@ def test_check_shows_a_description_and_names_the_property_only_if_needed(counter
         assert f'small {result} "the count stays low"' in unwrap(run_cli("check", counter, *options).stdout)
 
 
+def test_check_explains_a_sanity_check_that_only_some_models_reach(counter: Path) -> None:
+    note = "A sanity check does not have to be reached in every column."
+    assert note not in run_cli("check", counter).stdout
+    counter.write_text(COUNTER + "reachable has_peers: size(node) > 1\n", encoding="utf-8")
+    result = run_cli("check", counter, "--within", "1, 2 nodes, count <= 2")
+    assert (result.returncode, note in result.stdout) == (HOLDS, True)
+
+
 def test_check_explains_timers_with_their_comments(tmp_path: Path) -> None:
     spec = tmp_path / "alarm.elect"
     spec.write_text(re.sub(r"timer (\w+):.*", r"\g<0>  # time until it rings", TIMED), encoding="utf-8")

@@ -166,7 +166,7 @@ def _describe_instance(instance: Instance) -> Iterator[str]:
         if outcome.ended is BmcStatus.CLEAN:
             yield f"  runs longer than {format_step_count(outcome.steps)} are not covered"
     names = [name for _, name in list_searched_properties(model)]
-    yield f"  checked: {format_property_list(protocol, names)}"
+    yield f"  looked for violations of: {format_property_list(protocol, names)}"
     if instance.not_decided:
         yield f"  not decided: {format_property_list(protocol, instance.not_decided)}"
 
