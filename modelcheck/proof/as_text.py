@@ -180,6 +180,8 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
         if part.lacking is not None and not part.shown:
             lacking = part.lacking
             yield f"The invariant is too weak: it allows a state from which `{lacking.step}` violates {lacking.broken}."
+        if part.unproved:
+            yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
 
 
 def _suggest_clauses(lacking: InvariantGap) -> Iterator[str]:

@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.inference.deadline import (
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds
+from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds, resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.traces.trace import Trace
@@ -52,9 +52,10 @@ class ProofFailure:
 def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
     """Return the best explanation for a failed proof that is found within the time limit."""
     with suppress(DeadlineExceededError), enforce_deadline(_counterexample_deadline(proof, wanted)):
-        return _find_counterexample(
-            proof, wanted.sizes, min(COUNTEREXAMPLE_SEARCH_SECONDS, wanted.search_seconds), notify
-        )
+        # The proof may assume a weaker network, on which a violation would not refute the spec.
+        requested = replace(proof, network=resolve_assumptions(proof.original, wanted.network, wanted.faults).network)
+        seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, wanted.search_seconds)
+        return _find_violation(requested, wanted.sizes, seconds, notify) or _find_cti(proof)
     return None
 
 
@@ -68,16 +69,14 @@ def _counterexample_deadline(proof: Proof, wanted: ProofOptions) -> Deadline:
     return deadline
 
 
-def _find_counterexample(
+def _find_violation(
     proof: Proof, requested_sizes: Sequence[int | None], seconds: float, notify: Callable[[str], None]
 ) -> ProofFailure | None:
-    """Try the spec's checks, then larger checks, then bounded model checking, then a counterexample to induction."""
-    if wrong := explore_checks(proof, seconds):
-        return wrong
+    """Try the spec's checks, then larger checks, then bounded model checking."""
     return (
-        explore_larger_checks(proof, requested_sizes, seconds, notify)
+        explore_checks(proof, seconds)
+        or explore_larger_checks(proof, requested_sizes, seconds, notify)
         or _run_bounded_search(proof, notify)
-        or _find_cti(proof)
     )
 
 

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
+from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, Claim
+from oneleader.modelcheck.proof.encode.obligations import list_state_goals
 from oneleader.modelcheck.proof.inference.candidates import Candidate
 from oneleader.modelcheck.proof.inference.printing.clause_prose import (
     ClauseDeclaration,
     declare_candidate,
     declare_quorum_lemma,
+    declare_relational_invariant,
 )
-from oneleader.modelcheck.proof.inference.search import InferenceResult
+from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
+from oneleader.modelcheck.proof.inference.search import SMALLEST_SIZE, InferenceResult
 from oneleader.modelcheck.proof.result import InvariantGap
+from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -20,10 +25,34 @@ from oneleader.spec.typecheck import check
 INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
 
 
-def append_invariant(
-    protocol: Protocol, result: InferenceResult, without: frozenset[FaultKind]
-) -> tuple[Protocol, tuple[str, ...], tuple[ClauseDeclaration, ...]]:
-    """Append the inferred clauses to the spec's text. Return the new spec, all clause names and the new clauses."""
+@dataclass(frozen=True)
+class ProposedInvariant:
+    """An invariant that a search has found, and that remains to be proved.
+
+    Attributes:
+        declarations: The clauses that the spec does not have yet.
+        clauses: The names of all its clauses, including the spec's own properties.
+        needs: The clauses that each goal probably needs, if the search knows them.
+        gap: The reason why the invariant does not imply some property, if the search knows one.
+    """
+
+    declarations: tuple[ClauseDeclaration, ...]
+    clauses: tuple[str, ...]
+    needs: Needs | None = None
+    gap: InvariantGap | None = None
+
+
+def phrase_relational_invariant(
+    protocol: Protocol, invariant: RelationalInvariant, without: frozenset[FaultKind]
+) -> ProposedInvariant:
+    """Name and print the result of the relational search."""
+    return ProposedInvariant(*declare_relational_invariant(protocol, invariant, without))
+
+
+def phrase_houdini_invariant(
+    protocol: Protocol, result: InferenceResult, assumptions: Assumptions
+) -> ProposedInvariant:
+    """Name and print the result of the Houdini search."""
     printed_clauses: list[ClauseDeclaration] = []
     names: list[str] = []
     taken = {p.name for p in protocol.properties}
@@ -32,11 +61,14 @@ def append_invariant(
             if clause.name != LEADERS_ARE_RECORDED:  # This clause is part of every invariant.
                 names.append(clause.name)
             continue
-        printed = replace(_phrase_clause(protocol, taken, clause), without=without)
+        printed = replace(_phrase_clause(protocol, taken, clause), without=assumptions.without)
         taken.add(printed.name)
         printed_clauses.append(printed)
         names.append(printed.name)
-    return append_clauses(protocol, tuple(printed_clauses)), tuple(names), tuple(printed_clauses)
+    # Add the unproved properties as clauses, so that the report shows which step violates them.
+    goals = list_state_goals(make_proof_setting(protocol, expand_size(protocol, SMALLEST_SIZE), assumptions))
+    names += [name for name in result.unproved if name not in names and any(goal.name == name for goal in goals)]
+    return ProposedInvariant(tuple(printed_clauses), tuple(names), gap=_describe_gap(protocol, taken, result))
 
 
 def _phrase_clause(protocol: Protocol, taken: set[str], clause: Candidate | Claim) -> ClauseDeclaration:
@@ -46,11 +78,10 @@ def _phrase_clause(protocol: Protocol, taken: set[str], clause: Candidate | Clai
     return declare_quorum_lemma(protocol, taken, clause.expression)
 
 
-def describe_gap(protocol: Protocol, result: InferenceResult) -> InvariantGap | None:
+def _describe_gap(protocol: Protocol, taken: set[str], result: InferenceResult) -> InvariantGap | None:
     """Phrase the clauses that the inferred invariant lacks."""
     if result.lacking is None:
         return None
-    taken = {p.name for p in protocol.properties}
     wanted = {
         (printed := declare_candidate(protocol, taken, clause)).text: (printed, step)
         for clause, step in result.lacking.wanted

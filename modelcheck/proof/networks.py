@@ -2,26 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.proof.inference.search import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import MessageQuantification, Protocol
+from oneleader.spec.protocol import MessageQuantification, Network, Protocol
+
+WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
+"""The network whose behaviours include those of every other."""
 
 
-def iter_weaker_networks(protocol: Protocol, assumptions: Assumptions) -> Iterator[Assumptions]:
-    """Yield the assumptions with less reliable networks, if a proof for those carries over to the assumed one.
+def with_weakest_network(settings: dict[int, Setting]) -> dict[int, Setting]:
+    """Return the settings with a network that loses, duplicates and reorders messages.
 
-    Invariants are easier to state for unordered messages, and easiest for a monotonic message set.
+    An invariant for that network that never asserts that a message is in flight holds on every network. It is also
+    easier to find, because messages are unordered.
     """
-    network = assumptions.network
-    if not network.is_growing_set and holds_on_any_network(protocol, assumptions):
-        if not network.reordering and not network.duplication:
-            yield replace(assumptions, network=replace(network, reordering=True))
-        yield replace(assumptions, network=WEAKEST_NETWORK)
+    return {
+        size: replace(setting, protocol=replace(setting.protocol, network=WEAKEST_NETWORK), network=WEAKEST_NETWORK)
+        for size, setting in settings.items()
+    }
 
 
 def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:

@@ -62,6 +62,8 @@ class Proof:
     beside: tuple[Proof, ...] = ()
     lacking: InvariantGap | None = None
     was_out_of_time: bool = False
+    search_limits: tuple[str, ...] = ()
+    """A description of each limit that kept a search from considering the whole spec."""
     recovery: tuple[RecoveryProof, ...] = ()
 
     @property

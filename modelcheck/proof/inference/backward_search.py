@@ -22,8 +22,6 @@ from oneleader.modelcheck.proof.inference.houdini import (
     STATE_GOAL,
     HoudiniSearch,
     add_candidates,
-    find_common_inductive_subset,
-    is_hard,
 )
 from oneleader.modelcheck.proof.inference.pool import Pool, Truths, model_to_array
 from oneleader.modelcheck.proof.solvers import is_satisfiable
@@ -32,8 +30,6 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 ProgressCallback = Callable[[str], None]
 MAX_CLAUSES_PER_CTI = 12
 """The maximum number of clauses added to exclude one CTI."""
-MAX_EASING_ROUNDS, LEMMAS_PER_ROUND = 5, 60
-"""The maximum number of attempts to find an easier proof of a property, and the number of clauses per attempt."""
 CTIS_PER_REPORT = 50
 """The number of CTIs between progress reports."""
 
@@ -127,40 +123,6 @@ class BackwardSearch:
         self.tried, self.wanted, self.placed = before.tried, dict.fromkeys(before.wanted), before.placed
         self.waiting, self.used, self.states = deque(before.waiting), before.used, before.states
         self.pool.open[before.closed] = False
-
-    def add_easier_lemmas(self) -> None:
-        """Search for more inductive clauses, so that the properties follow without asserting that a message exists.
-
-        Solvers rarely succeed with such existential clauses for an arbitrary number of processes.
-        """
-        search = self.searches[0]
-        for name, literals in search.goals.items():
-            for literal in (literal for at, literal in literals if at == STATE_GOAL):
-                for _ in range(MAX_EASING_ROUNDS):
-                    self.until.check()
-                    easy = {index for index in (*self.wanted, *self.free) if not self._is_hard_or_named(name, index)}
-                    if _find_unsat_core(search, [literal], easy) is not None or not self._add_easy_clauses():
-                        break
-
-    def _is_hard_or_named(self, name: str, index: int) -> bool:
-        clause = self.searches[0].candidates[index]
-        return index in self.searches[0].hard or (isinstance(clause, Claim) and clause.name == name)
-
-    def _add_easy_clauses(self) -> bool:
-        """Add the inductive clauses that exclude the solver's latest model, and return whether there were any."""
-        model = model_to_array(self.searches[0].solver.get_model(), self.searches[0].clauses.variables)
-        refuted = map(int, self.pool.refuted([rows.false_in(model) for rows in self.rows[0]]))
-        taken = set(self.placed.values())
-        new = [at for at in refuted if at not in taken and not is_hard(self.pool.clauses[at])][:LEMMAS_PER_ROUND]
-        added: set[int] = set()
-        for search in self.searches:
-            places = add_candidates(search, [self.pool.clauses[at] for at in new])
-            self.placed |= dict(zip(places, new, strict=True))
-            added = set(places)
-        known = {*self.wanted, *self.free}
-        kept = find_common_inductive_subset(self.searches, known | added) & added
-        self.free |= kept
-        return bool(kept)
 
     def _show(self, aim: ProofGoal, place: CaseIndex, notify: ProgressCallback) -> None:
         """Prove that a case preserves a goal, or drop the goal."""

@@ -7,8 +7,8 @@ Only minimal clauses are kept, that is, those that no other candidate subsumes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import cached_property
 from itertools import combinations, permutations, product
 
@@ -60,13 +60,6 @@ class Shape:
     @cached_property
     def renamings(self) -> tuple[tuple[int, ...], ...]:
         return _compute_renamings(self)
-
-    def of(self, kept: Sequence[int]) -> Shape:
-        """Return this shape restricted to the atoms with the indices `kept`, in that order."""
-        new = {old: index for index, old in enumerate(kept)}
-        supposed = (tuple((new.get(index, -1), sign) for index, sign in together) for together in self.supposed)
-        whole = tuple(together for together in supposed if all(index >= 0 for index, _ in together))
-        return replace(self, atoms=tuple(self.atoms[index] for index in kept), supposed=whole)
 
 
 @dataclass(frozen=True)

@@ -44,7 +44,6 @@ from oneleader.modelcheck.proof.inference.candidate_clauses import (
 )
 from oneleader.modelcheck.proof.inference.candidates import Candidate
 from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE, Deadline
-from oneleader.modelcheck.proof.inference.projection import build_projection
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.lint import walk_nodes
@@ -115,14 +114,13 @@ def build_houdini_search(
         MissingSolverError: No SAT solver is installed.
         DeadlineExceededError: The deadline has passed.
     """
-    projection = build_projection(setting, candidates)
-    before = projection.view(base_view(setting))
+    before = base_view(setting)
     start, fails = initial_view(setting, "first/")
     steps: list[tuple[Unit | None, View, Term, Term]] = [(None, start, TRUE, fails)]
     for unit in encode_steps(setting, before):
         for chosen in _iter_actor_assignments(setting, unit):
-            fixed = projection.unit(_bind_processes(unit, chosen))
-            steps.append((fixed, projection.after(fixed, before), fixed.enabled, fixed.fails))
+            fixed = _bind_processes(unit, chosen)
+            steps.append((fixed, fixed.after(before), fixed.enabled, fixed.fails))
     table = AtomTable(setting, before)
     most = _count_shared_constants(candidates, table)
     encoder = LiteralEncoder(setting, _collect_ground_numbers(setting, steps, most), any_quorums)
@@ -147,10 +145,8 @@ def build_houdini_search(
     for claim in list_state_goals(setting):
         if claim.name != MINORITY_CANNOT_ELECT:  # It follows from `leader_holds_quorum` and is proved later.
             goals[claim.name] = [(STATE_GOAL, encoder.encode_violation(claim.holds(before)))]
-    if projection.unseen:
-        del goals[FAILURE]  # It may depend on projected-out numbers. The final proof covers it.
     for claim in assumed:
-        clauses.require(encoder.hypothesis(projection.project_assumption(claim.holds(before))))
+        clauses.require(encoder.hypothesis(claim.holds(before)))
     for claim in given_claims(setting):  # These also hold in the initial state.
         clauses.require(encoder.hypothesis(claim.holds(start)))
     selectors = []
@@ -162,7 +158,7 @@ def build_houdini_search(
             clauses.add(-selector, *clause)
     clauses.close()
     solver = create_sat_solver(clauses.clauses)
-    hard = {owner for owner, entry in enumerate(candidates) if is_hard(entry)}
+    hard = {owner for owner, entry in enumerate(candidates) if _is_hard(entry)}
     everything = set(range(len(candidates)))
     given = len(clauses.clauses)
     return HoudiniSearch(
@@ -191,7 +187,7 @@ def add_candidates(search: HoudiniSearch, more: Iterable[Candidate]) -> range:
     for candidate in more:
         owner = len(search.selectors)
         search.candidates = (*search.candidates, candidate)
-        if is_hard(candidate):
+        if _is_hard(candidate):
             search.hard.add(owner)
         instances = search.violations.place(owner, candidate)
         for case in search.cases:
@@ -205,7 +201,7 @@ def add_candidates(search: HoudiniSearch, more: Iterable[Candidate]) -> range:
     return range(first_index, len(search.selectors))
 
 
-def is_hard(one: Candidate | Claim) -> bool:
+def _is_hard(one: Candidate | Claim) -> bool:
     """Return whether a clause asserts that a quorum or message exists, which is hardest to prove for any size."""
     if isinstance(one, Candidate):
         return any(sign and atom.carried is not None for atom, sign in one.parts)

@@ -26,13 +26,12 @@ from oneleader.modelcheck.proof.inference.atom import Literal, make_sample
 from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch
 from oneleader.modelcheck.proof.inference.candidates import (
     Candidate,
+    Shape,
     build_shapes,
     compute_truth_rows,
     enumerate_candidates,
-    has_fifo_links,
     weaken_clauses,
 )
-from oneleader.modelcheck.proof.inference.cone_of_influence import find_atom_dependencies, restrict_to_nearest_atoms
 from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE, Deadline, DeadlineExceededError, deadline_after
 from oneleader.modelcheck.proof.inference.diagnose import InductionDiagnosis, diagnose_induction_failure
 from oneleader.modelcheck.proof.inference.houdini import (
@@ -43,6 +42,7 @@ from oneleader.modelcheck.proof.inference.houdini import (
     find_support,
     run_houdini,
 )
+from oneleader.modelcheck.proof.inference.message_atoms import list_messages_with_many_patterns
 from oneleader.modelcheck.proof.inference.pool import Pool
 from oneleader.modelcheck.proof.inference.quorum_lemmas import build_quorum_lemmas
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
@@ -52,7 +52,7 @@ from oneleader.spec.protocol import (
     IN_EVERY_STATE,
     Expression,
     MessageQuantification,
-    Network,
+    Protocol,
 )
 
 SIZES = (3, 4, 5)
@@ -71,10 +71,8 @@ MAX_HOUDINI_CANDIDATES = 1500
 """With more candidates than this, the backward search selects those that the properties need."""
 SHORT_CANDIDATE_COUNT = 800
 """The number of shortest candidates that Houdini checks before the backward search."""
-MAX_ATOMS = 84
-"""If a shape over two processes has more atoms than this, only those nearest to the properties are used."""
-EXTRA_ATOMS_PER_EFFORT = 44
-"""The extra atoms allowed per level of effort if links are FIFO, since there are then fewer states."""
+MAX_ATOMS_BY_LITERALS = {3: 128, 4: 84}
+"""The most atoms of a shape over one or two processes, by the length of its clauses. Enumeration is too slow beyond."""
 SAMPLES_BY_SIZE = {1: 60, 2: 100, 3: 400, 4: 250, 5: 120}
 MINIMIZATION_SECONDS = 60.0
 """The time limit for minimizing an invariant. Redundant clauses only slow the proof and burden the reader."""
@@ -106,6 +104,7 @@ def infer(
     anywhere: bool = False,
     enough: Callable[[InferenceResult], bool] = lambda _: False,
     until: Deadline = NO_DEADLINE,
+    report_limit: ProgressCallback = lambda _: None,
 ) -> InferenceResult:
     """Infer an inductive invariant that implies as many properties as possible.
 
@@ -117,6 +116,7 @@ def infer(
         anywhere: Omit clauses that assert that a message is in flight, so that the invariant holds on any network.
         enough: Returns true to accept an invariant without checking it at the remaining sizes.
         until: The deadline of the search.
+        report_limit: Receives a description of each part of the spec that the candidates leave out.
 
     Returns:
         The invariant and the properties that remain unproved.
@@ -133,7 +133,9 @@ def infer(
     clocks = first.protocol.clocks
     if clocks is not None and clocks.delay is not None:
         raise UnprovableError("a message `delay`", clocks.timing.span)
-    tried = _generate_candidates(settings, singletons, effort, notify, until)
+    shapes = build_shapes(first.protocol, singletons, effort)
+    _check_limits(first.protocol, shapes, report_limit)
+    tried = _generate_candidates(settings, shapes, effort, notify, until)
     tried = [item for item in tried if not anywhere or not _requires_message(item)]
     sizes = [SIZES[0], SMALLEST_SIZE]
     pool = Pool([item for item in tried if isinstance(item, Candidate)])
@@ -149,6 +151,17 @@ def infer(
             return result
         if len(sizes) == size_count:
             return result if anywhere or effort else _add_diagnosis(settings, result, pool, until)
+
+
+def _check_limits(protocol: Protocol, shapes: Sequence[Shape], report_limit: ProgressCallback) -> None:
+    """Raise UnprovableError if a shape is too large, and report the messages that the shapes cover only in part."""
+    for shape in shapes:
+        limit = MAX_ATOMS_BY_LITERALS.get(shape.longest)
+        if len(shape.processes) < 3 and limit is not None and len(shape.atoms) > limit:
+            raise UnprovableError(f"more than {limit} conditions on variables and message fields")
+    for shape in shapes:
+        for name in list_messages_with_many_patterns(protocol, shape.processes, shape.numbers[:1]):
+            report_limit(f"the search for short clauses considers only one field of `{name}` at a time")
 
 
 def _add_diagnosis(
@@ -263,7 +276,6 @@ def _run_backward_search(
     chain = BackwardSearch(searches, pool, until, free, set(range(len(candidates))) - free)
     chain.placed = dict(zip(range(len(given) + len(claims), len(candidates)), short, strict=True))
     chain.prove_goals([at for at, claim in enumerate(given) if claim.name in searches[0].goals], notify, cache_key)
-    chain.add_easier_lemmas()
     selected = find_common_inductive_subset(searches, {*chain.wanted, *chain.free})  # needed if a goal was dropped
     needed = [_find_needed_clauses(search, selected) for search in searches]
     if not any(unproved for _, unproved in needed):
@@ -314,15 +326,10 @@ def _find_failing_size(
 
 
 def _generate_candidates(
-    settings: dict[int, Setting], singletons: frozenset[str], effort: int, notify: ProgressCallback, until: Deadline
+    settings: dict[int, Setting], shapes: Sequence[Shape], effort: int, notify: ProgressCallback, until: Deadline
 ) -> list[Candidate | Claim]:
     first = settings[SIZES[0]]
-    most = MAX_ATOMS + (effort * EXTRA_ATOMS_PER_EFFORT if has_fifo_links(first.protocol) else 0)
-    shapes = restrict_to_nearest_atoms(first.protocol, build_shapes(first.protocol, singletons, effort), most)
-    spoken = {
-        thing for shape in shapes for atom in shape.atoms for thing in find_atom_dependencies(first.protocol, atom)
-    }
-    backings = build_quorum_lemmas(first.protocol, spoken, effort)
+    backings = build_quorum_lemmas(first.protocol)
 
     def sample_size(size: int) -> tuple[list[list[int]], list[bool]]:
         """Sample one size, and return the rows of each shape and which quorum lemmas hold."""
@@ -334,7 +341,7 @@ def _generate_candidates(
         ]
         samples = tuple(make_sample(model, state) for model, state in seen)
         counts = {kind: number or 0 for kind, number in settings[size].size.items()}
-        after = [(model, state) for model, state in seen if state.led or effort]  # Most lemmas concern leaders.
+        after = [(model, state) for model, state in seen if state.led]
         scopes = [
             build_property_scope(model, state) for model, state in after[:: len(after) // QUORUM_LEMMA_SAMPLES + 1]
         ]
@@ -373,22 +380,6 @@ def _requires_message(clause: Candidate | Claim) -> bool:
     if isinstance(clause, Claim):
         return any(isinstance(part, MessageQuantification) for part in walk_nodes(clause.expression))
     return any(sign and atom.carried is not None for atom, sign in clause.parts)
-
-
-WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
-"""The network whose behaviours include those of every other."""
-
-
-def with_weakest_network(settings: dict[int, Setting]) -> dict[int, Setting]:
-    """Return the settings with a network that loses, duplicates and reorders messages.
-
-    An invariant for that network that never asserts that a message is in flight holds on every network. It is also
-    easier to find, because messages are unordered.
-    """
-    return {
-        size: replace(setting, protocol=replace(setting.protocol, network=WEAKEST_NETWORK), network=WEAKEST_NETWORK)
-        for size, setting in settings.items()
-    }
 
 
 def _size(setting: Setting) -> int:

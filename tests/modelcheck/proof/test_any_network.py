@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from oneleader.modelcheck.proof.inference.search import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.networks import holds_on_any_network
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from pysat.examples.genhard import PHP
 
-from oneleader.modelcheck.proof import prove as prove_module
+from oneleader.modelcheck.proof import attempts, searches
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
 from oneleader.modelcheck.proof.parallel import map_forked
@@ -40,7 +40,7 @@ def test_ctrl_c_is_not_mistaken_for_the_deadline():
 
 
 def test_search_time_stops_a_search_that_ignores_its_deadline(monkeypatch):
-    monkeypatch.setattr(prove_module, "infer", lambda *_, **__: time.sleep(10_000))
+    monkeypatch.setattr(searches, "infer", lambda *_, **__: time.sleep(10_000))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=0.5), lambda _: None)
     assert proof.was_out_of_time
     assert not proof.proved
@@ -48,8 +48,8 @@ def test_search_time_stops_a_search_that_ignores_its_deadline(monkeypatch):
 
 def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
     search = SimpleNamespace(find_invariant=lambda: RelationalInvariant((), {}))
-    monkeypatch.setattr(prove_module, "RelationalSearch", lambda *_: search)
-    monkeypatch.setattr(prove_module, "_discharge_sizes", lambda *_: time.sleep(10_000))
+    monkeypatch.setattr(searches, "RelationalSearch", lambda *_: search)
+    monkeypatch.setattr(attempts, "discharge", lambda *_: time.sleep(10_000))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=2.0), lambda _: None)
     assert proof.was_out_of_time
     assert not proof.proved

@@ -17,7 +17,6 @@ from oneleader.spec.protocol import (
     Local,
     Logical,
     Protocol,
-    Quantification,
 )
 
 MAX_NAME_LENGTH = 60
@@ -59,17 +58,13 @@ def describe_clause(protocol: Protocol, clause: ArrangedClause) -> ClauseDescrip
 
 
 def describe_quorum_lemma(protocol: Protocol, claim: Expression) -> ClauseDescription:
-    """Describe a lemma about the quorum behind a past leader or behind another action."""
+    """Describe a lemma about the quorum behind a past leader."""
     empty_clause = ArrangedClause((), (), (), (), (), (), None)
     speaker = PhraseBuilder(protocol, empty_clause)
     conclusion = Phrase("backed by a quorum")
     match claim:
         case LeaderQuantification(_, who, token, Apply(_, _, (Comprehension(member, _, condition),))):
-            supposed = LED
             speaker.numbers[token] = "that token"
-        case Quantification(_, who, _, Logical(_, done, Apply(_, _, (Comprehension(member, _, condition),)))):
-            speaker.subject = who
-            supposed = speaker.condition(done)
         case _:
             return _build_description([LED], conclusion, "")
     match condition:
@@ -82,7 +77,7 @@ def describe_quorum_lemma(protocol: Protocol, claim: Expression) -> ClauseDescri
         speaker.subject = who
         speaker.spoken[member] = "a quorum"
         conclusion = speaker.condition(condition)
-    return _build_description([supposed], conclusion, "")
+    return _build_description([LED], conclusion, "")
 
 
 def _build_description(premises: list[Phrase], conclusion: Phrase, unless: str) -> ClauseDescription:

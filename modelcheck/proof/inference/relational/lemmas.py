@@ -19,7 +19,6 @@ from oneleader.modelcheck.proof.inference.atom import (
     substitute_self,
 )
 from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
-from oneleader.modelcheck.proof.inference.quorum_lemmas import is_set_predicate
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     WIDE,
@@ -41,6 +40,7 @@ from oneleader.spec.protocol import (
     Comprehension,
     Connective,
     Constant,
+    Definition,
     Expression,
     Handler,
     Let,
@@ -279,8 +279,13 @@ def has_paxos_acceptors(protocol: Protocol) -> bool:
 # Quorums -------------------------------------------------------------------------------------------------------------
 
 
+def _is_set_predicate(definition: Definition) -> bool:
+    is_set = [isinstance(parameter.type, SetType) for parameter in definition.parameters]
+    return definition.kind is None and definition.body.type == BOOL and is_set == [True]
+
+
 def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
-    systems = {node.name for node in protocol.definitions if is_set_predicate(node)}
+    systems = {node.name for node in protocol.definitions if _is_set_predicate(node)}
     counts = []
     for call in walk_nodes((protocol.handlers, protocol.procedures)):
         if not isinstance(call, Apply) or call.definition not in systems:

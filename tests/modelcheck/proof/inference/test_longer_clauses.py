@@ -4,17 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.proof.inference.candidates import build_shapes
-from oneleader.modelcheck.proof.inference.cone_of_influence import find_atom_dependencies
-from oneleader.modelcheck.proof.inference.quorum_lemmas import build_quorum_lemmas
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-
-pytestmark = pytest.mark.usefixtures("houdini_for_elections")
 
 ELECTIONS = Path("bench/elections")
 
@@ -66,20 +61,6 @@ def test_lock_on_duplicating_network_is_not_proved() -> None:
     text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
     doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
     assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5), lambda _: None).shown
-
-
-def test_quorum_clauses_are_generated_for_guarded_decisions() -> None:
-    protocol = read("toy_consensus")
-    told = {
-        thing
-        for shape in build_shapes(protocol, frozenset(), 0)
-        for a in shape.atoms
-        for thing in find_atom_dependencies(protocol, a)
-    }
-    assert not build_quorum_lemmas(protocol, told, 0)
-    assert "forall n in node: n.decided == left implies quorum({m in node if m in n.for_left})" in [
-        show(one) for one in build_quorum_lemmas(protocol, told, 1)
-    ]
 
 
 @pytest.mark.slow

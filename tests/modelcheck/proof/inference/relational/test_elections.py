@@ -139,3 +139,16 @@ def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
     protocol = load_election(name, (right, wrong))
     settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
     assert RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant() is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("votes_twice", [False, True])
+def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
+    text = (ROOT / "bench" / "elections" / "raft_log.elect").read_text(encoding="utf-8")
+    text = text[: text.index("safety leader_completeness")] + text[text.index("reachable ") :]
+    if votes_twice:
+        text = text.replace("voted_for in {none, candidate} and ", "")
+    protocol = check(Source("raft_log.elect", text))[0]
+    settings = {size: make_untimed_setting(protocol, size) for size in (1, 2, 3, 4, 5)}
+    invariant = RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant()
+    assert (invariant is None) == votes_twice

@@ -78,13 +78,6 @@ def test_search_gives_up_when_numbers_overflow_tables():
 
 
 @pytest.mark.slow
-def test_relational_search_is_skipped_on_reliable_network():
-    told = []
-    prove(changed(("loss, duplication, reordering", "reliable")), ProofOptions((3,), search_seconds=5.0), told.append)
-    assert not any("relates messages" in line for line in told)
-
-
-@pytest.mark.slow
 def test_too_few_distinct_values_leave_spec_unproved():
     protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
     (size,) = prove(protocol, ProofOptions((2,), seconds=60.0), lambda _: None).sizes

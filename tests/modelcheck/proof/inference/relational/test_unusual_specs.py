@@ -4,7 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from oneleader.modelcheck.proof import prove
+from oneleader.modelcheck.proof import searches
+from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.printing.clause_prose import declare_relational_invariant
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
@@ -54,9 +55,11 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
     at = next(at for at in range(len(frame.literals)) if "late" in show(frame.literal_expression(at)))
     invariant = RelationalInvariant((Clause(frame, (at,)),), {})
 
-    monkeypatch.setattr(prove, "RelationalSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
+    monkeypatch.setattr(searches, "RelationalSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
-    assert prove._prove_relationally(protocol, prove.ProofOptions((3,)), assumptions, lambda _: None) is None
+    attempts = Attempts(protocol, ProofOptions((3,)), assumptions, lambda _: None)
+    searches.RelationalStrategy(assumptions).run(attempts)
+    assert attempts.best is None
 
 
 def test_message_with_many_flags_is_not_split_into_roles():

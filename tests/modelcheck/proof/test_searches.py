@@ -1,0 +1,97 @@
+"""The order of the invariant searches, and what happens when a spec exceeds their limits."""
+
+from dataclasses import replace
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof import counterexamples, searches
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof, prove
+from oneleader.modelcheck.proof.scope import resolve_assumptions
+from oneleader.modelcheck.proof.searches import HoudiniStrategy, RelationalStrategy, plan_searches
+from tests.paths import ROOT
+
+ELECTIONS = ROOT / "bench" / "elections"
+MANY_NUMBERS = """protocol many
+process node:
+    a: nat = 0
+    b: nat = 0
+    c: nat = 0
+    d: nat = 0
+    e: nat = 0
+action count: a := a + 1
+action copy_a: b := a
+action copy_b: c := b
+action copy_c: d := c
+action copy_d: e := d
+safety lags: e <= a
+"""
+MANY_FLAGS = """protocol flags
+process node:
+    seen: bool = false
+message note(a: bool, b: bool, c: bool)
+action tell: broadcast note(false, false, false)
+on note(a, b, c) from peer if a and b and c: seen := true
+safety never_seen: not seen
+"""
+
+
+def plan(protocol):
+    return plan_searches(protocol, resolve_assumptions(protocol))
+
+
+def test_election_on_a_reliable_network_starts_with_the_relational_search_on_the_weakest():
+    first, *others = plan(api.load(ELECTIONS / "crdb_raft_leader.elect"))
+    assert isinstance(first, RelationalStrategy)
+    assert first.assumptions.network == WEAKEST_NETWORK
+    assert all(isinstance(search, HoudiniStrategy) for search in others)
+
+
+def test_ring_gets_the_relational_search_between_short_and_long_clauses():
+    assert [getattr(search, "effort", None) for search in plan(api.load(ELECTIONS / "ring_ids.elect"))] == [
+        0,
+        0,
+        0,
+        None,
+        1,
+        1,
+    ]
+
+
+def test_relational_search_is_skipped_if_the_network_cannot_be_weakened():
+    text = (ELECTIONS / "crdb_raft_leader.elect").read_text(encoding="utf-8")
+    text += "\nmessage note()\non note() from peer: pass\nsafety no_note: forall note() from a to b: false\n"
+    for protocol in (api.parse(text), api.load("lease")):
+        assert all(isinstance(search, HoudiniStrategy) for search in plan(protocol))
+        assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
+
+
+def test_relational_search_proves_a_spec_with_too_many_atoms():
+    proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)), lambda _: None)
+    assert proof.proved
+    assert len(proof.search_limits) == 1
+
+
+def test_report_names_the_limit_if_no_search_succeeds(monkeypatch):
+    monkeypatch.setattr(searches.RelationalStrategy, "run", lambda *_: None)
+    proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)), lambda _: None)
+    assert not proof.proved
+    report = " ".join(api.ProofResult(proof, None, 0.0, ()).to_text().lower().split())
+    assert proof.search_limits
+    assert all(limit in report for limit in proof.search_limits)
+
+
+@pytest.mark.slow
+def test_message_with_too_many_patterns_is_named():
+    (limit,) = prove(api.parse(MANY_FLAGS), ProofOptions((3,)), lambda _: None).search_limits
+    assert "`note`" in limit
+
+
+@pytest.mark.slow
+def test_violation_on_a_weaker_network_does_not_refute_the_spec():
+    """The lock server is safe only because its network never duplicates a message."""
+    protocol, options = api.load(ELECTIONS / "lockserv.elect"), ProofOptions((2,))
+    proof = replace(make_unattempted_proof(protocol, options), network=WEAKEST_NETWORK)
+    assert counterexamples.explore_checks(proof, 600.0).is_real
+    assert counterexamples.explain_failed_proof(proof, options, lambda _: None) is None
