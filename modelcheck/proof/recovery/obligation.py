@@ -44,7 +44,14 @@ from oneleader.modelcheck.proof.recovery.schedule import (
 )
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import (
+    Expression,
+    LeaderQuantification,
+    MessageQuantification,
+    Property,
+    Quantification,
+    Quantifier,
+)
 from oneleader.spec.source import NOWHERE
 
 Side = tuple[int, ...] | None
@@ -221,6 +228,8 @@ _clauses_by_claim: WeakKeyDictionary[Claim, tuple[Term, ...]] = WeakKeyDictionar
 
 def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[Term, ...]:
     """Return the clauses that do not mention messages, with those about past leaders applied to the last one."""
+    if _is_about_every_message(claim.expression):
+        return ()  # Expanding it for every pair of links can take a minute, and none of its clauses would remain.
     if claim not in _clauses_by_claim:
         formula = claim.holds(base_view(setting))
         clauses = formula.arguments if formula.operator == "and" else (formula,)
@@ -230,6 +239,15 @@ def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[
             if not any(part.name.startswith("sent/") or _is_number_variable(part) for part in subterms(fact))
         )
     return _clauses_by_claim[claim]
+
+
+def _is_about_every_message(expression: Expression | None) -> bool:
+    """Return whether a condition starts with universal quantifiers, one of which ranges over messages."""
+    if not isinstance(expression, Quantification | MessageQuantification | LeaderQuantification):
+        return False
+    return expression.quantifier is Quantifier.FORALL and (
+        isinstance(expression, MessageQuantification) or _is_about_every_message(expression.body)
+    )
 
 
 def _is_number_variable(term: Term) -> bool:
