@@ -254,9 +254,9 @@ def _iter_message_bindings(expression: MessageQuantification, scope: Scope) -> I
     assert scope.state is not None
     queues = (link.queue for link in sorted(scope.state.links, key=link_order))
     if expression.later is None:
-        for packet in sorted(scope.state.packets, key=packet_order):
-            if packet.message == expression.message:
-                yield _bind_packet(expression, packet)
+        matching = (packet for packet in scope.state.packets if packet.message == expression.message)
+        for packet in sorted(matching, key=packet_order):
+            yield _bind_packet(expression, packet)
         for packet in (packet for queue in queues for packet in queue):
             if packet.message == expression.message:
                 yield _bind_packet(expression, packet)
