@@ -175,11 +175,12 @@ def solve_obligations(
     pending: list[tuple[ObligationFile, list[str], Future[tuple[list[SolverResponse], float]] | None]] = [
         (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
     ]
+    is_easy = not size.setting.any_number and not size.has_many_messages
     for obligation in size.obligations:
         file = size.file(obligation, uses[obligation.name])
         goals = [goal for goal in file.goals if (obligation.name, goal) not in refused]
         text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
-        pending.append((file, goals, None if file.text in known else ask(text)))
+        pending.append((file, goals, None if file.text in known else ask(text, reuses_context=is_easy)))
     results = []
     for file, goals, future in pending:
         if future is None:

@@ -26,7 +26,9 @@ class SolverQueue:
     pool: Executor
     seconds: float
 
-    def __call__(self, text: str, seconds: float | None = None) -> Future[tuple[list[SolverResponse], float]]:
+    def __call__(
+        self, text: str, seconds: float | None = None, *, reuses_context: bool = False
+    ) -> Future[tuple[list[SolverResponse], float]]:
         entry = CacheEntry[tuple[list[SolverResponse], float]]((z3_version(), text))
         if entry.found:
             cached: Future[tuple[list[SolverResponse], float]] = Future()
@@ -41,7 +43,7 @@ class SolverQueue:
         if is_on_a_cluster():
             future = submit_to_cluster(_solve_remotely, z3_version(), text, limit)
         else:
-            future = self.pool.submit(_solve_timed, text, limit)
+            future = self.pool.submit(_solve_timed, text, limit, reuses_context)
         future.add_done_callback(cache_result)
         return future
 
@@ -60,9 +62,9 @@ def _solve_remotely(version: str, text: str, seconds: float) -> tuple[list[Solve
     return _solve_timed(text, seconds)
 
 
-def _solve_timed(text: str, seconds: float) -> tuple[list[SolverResponse], float]:
+def _solve_timed(text: str, seconds: float, reuses_context: bool = False) -> tuple[list[SolverResponse], float]:
     began = time.monotonic()
-    answers = z3_answers(text, seconds)
+    answers = z3_answers(text, seconds, reuses_context)
     return answers, time.monotonic() - began
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
@@ -82,6 +83,8 @@ SolverResponse = tuple[str, tuple[str, ...]]
 
 _active_contexts: list[Any] = []
 """The Z3 contexts in which a query is running."""
+_thread_state = threading.local()
+"""Holds the `context` that the next script in this thread may reuse."""
 
 
 @contextmanager
@@ -127,17 +130,21 @@ def _interrupt() -> None:
         z3core.Z3_interrupt(context.ref())
 
 
-def _run_z3(text: str, seconds: float) -> str:
+def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     """Return Z3's output for an SMT-LIB script, with a time limit for each query. Raises MissingSolverError."""
     try:
         import z3
     except ImportError as missing:
         raise MissingSolverError("z3-solver") from missing
-    context = z3.Context()
+    idle = vars(_thread_state).pop("context", None) if reuses_context else None
+    context = idle or z3.Context()
     _active_contexts.append(context)
     limited = f"(set-option :timeout {max(int(seconds * 1000), 1)})\n{text}"
     try:
-        return str(z3.Z3_eval_smtlib2_string(context.ref(), limited))
+        output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
+        if reuses_context and set(output.split()) == {UNSAT}:  # Discard the context after an error or an interruption.
+            _thread_state.context = context
+        return output
     except z3.Z3Exception as problem:  # also raised if the script asks for a core or a model that does not exist
         return problem.value.decode() if isinstance(problem.value, bytes) else str(problem.value)
     finally:
@@ -154,9 +161,17 @@ def z3_values(text: str, seconds: float) -> tuple[str, list[str]]:
     return answer, values
 
 
-def z3_answers(text: str, seconds: float) -> list[SolverResponse]:
-    """Return Z3's answer to each query of an SMT-LIB script, with a time limit per query. Raises MissingSolverError."""
-    output = _run_z3(text, seconds)
+def z3_answers(text: str, seconds: float, reuses_context: bool = False) -> list[SolverResponse]:
+    """Return Z3's answer to each query of an SMT-LIB script, with a time limit per query.
+
+    Creating a context takes as long as solving a small script. With `reuses_context`, the scripts of one thread share
+    a context, which is reset in between. Earlier scripts still influence Z3's heuristics, so use this only for queries
+    that Z3 decides reliably, and not for unsat cores.
+
+    Raises:
+        MissingSolverError: Z3 is not installed.
+    """
+    output = _run_z3(text, seconds, reuses_context)
     results: list[SolverResponse] = []
     for line in output.splitlines():
         if line.startswith("(error"):

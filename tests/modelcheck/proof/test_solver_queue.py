@@ -1,4 +1,4 @@
-"""Solver queries on a cluster."""
+"""Solver queries in a thread pool and on a cluster."""
 
 from __future__ import annotations
 
@@ -21,3 +21,14 @@ def test_worker_with_different_z3_version_is_rejected(monkeypatch: pytest.Monkey
         monkeypatch.setattr(solver_queue, "submit_to_cluster", elsewhere)
         with pytest.raises(ClusterError, match=r"a machine in the cluster has z3 1\.0"):
             solver_queue.SolverQueue(pool, 1.0)("(check-sat)").result()
+
+
+def test_script_in_a_reused_context_inherits_nothing() -> None:
+    header = "(set-logic ALL)(declare-sort node 0)(declare-const a Bool)"
+    contradiction = f"{header}(define-fun b () Bool false)(assert b)(check-sat)"
+    satisfiable = f"{header}(define-fun b () Bool true)(assert (and a b))(check-sat)"
+    scripts = [contradiction, contradiction, satisfiable, contradiction, "(assert b)(check-sat)", contradiction]
+    with ThreadPoolExecutor(1) as pool:
+        ask = solver_queue.SolverQueue(pool, 600.0)
+        answers = [ask(text, reuses_context=True).result()[0][0][0] for text in scripts]
+    assert [answer.split()[0] for answer in answers] == ["unsat", "unsat", "sat", "unsat", "(error", "unsat"]
