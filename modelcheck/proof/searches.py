@@ -35,6 +35,8 @@ LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """The time limit of a search with longer clauses."""
 GRACE_SECONDS = 0.2
 """The time that a search has after its deadline to return what it has found, before it is interrupted."""
+PREFERRED_TIME_SHARE, FALLBACK_TIME_SHARE = 0.8, 0.5
+"""The fraction of the remaining time that the relational search gets, if it runs first and if it does not."""
 MAX_REPAIRS = 4
 """The most times that a relational invariant is repaired after it has failed at a larger size."""
 
@@ -72,24 +74,27 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Invarian
         houdini.append(HoudiniStrategy(unordered, " on a network with reordering"))
     if protocol.timed or not (network.is_growing_set or may_weaken):
         return [*houdini, *longer]
-    relational = RelationalStrategy(replace(assumptions, network=WEAKEST_NETWORK))
-    return [relational, *houdini, *longer] if is_relational(protocol) else [*houdini, relational, *longer]
+    weakest = replace(assumptions, network=WEAKEST_NETWORK)
+    if is_relational(protocol):
+        return [RelationalStrategy(weakest, PREFERRED_TIME_SHARE), *houdini, *longer]
+    return [*houdini, RelationalStrategy(weakest, FALLBACK_TIME_SHARE), *longer]
 
 
 @dataclass(frozen=True)
 class RelationalStrategy:
-    """Runs the relational search for half of the remaining time, and repairs its invariant at larger sizes."""
+    """Runs the relational search for a share of the remaining time, and repairs its invariant at larger sizes."""
 
     assumptions: Assumptions
+    time_share: float
     description: str = " that relates messages to the state of the nodes"
     is_slow: bool = False
 
     def run(self, attempts: Attempts) -> None:
         protocol, wanted = attempts.protocol, attempts.wanted
-        halfway = deadline_after((wanted.until.at - time.monotonic()) / 2)
-        with enforce_deadline(halfway.extend(GRACE_SECONDS)):
+        until = deadline_after((wanted.until.at - time.monotonic()) * self.time_share)
+        with enforce_deadline(until.extend(GRACE_SECONDS)):
             settings = _make_search_settings(protocol, self.assumptions)
-            search = RelationalSearch(settings, find_singleton_kinds(protocol), attempts.notify, halfway)
+            search = RelationalSearch(settings, find_singleton_kinds(protocol), attempts.notify, until)
             invariant = search.find_invariant()
         repairs: set[tuple[int, frozenset[ProofGoal]]] = set()
         with suppress(SpecError):  # The language cannot express every clause about the parts of a record.
@@ -99,7 +104,7 @@ class RelationalStrategy:
                 if repair is None or repair in repairs or len(repairs) == MAX_REPAIRS:
                     return
                 repairs.add(repair)
-                with enforce_deadline(halfway.extend(GRACE_SECONDS)):
+                with enforce_deadline(until.extend(GRACE_SECONDS)):
                     invariant = search.repair_invariant(invariant, *repair)
 
 

@@ -58,7 +58,7 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
     monkeypatch.setattr(searches, "RelationalSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
     attempts = Attempts(protocol, ProofOptions((3,)), assumptions, lambda _: None)
-    searches.RelationalStrategy(assumptions).run(attempts)
+    searches.RelationalStrategy(assumptions, time_share=1.0).run(attempts)
     assert attempts.best is None
 
 
