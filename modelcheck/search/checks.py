@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -31,7 +32,6 @@ from oneleader.modelcheck.base.timeout import suspend_alarms
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, is_keeping
 from oneleader.modelcheck.liveness import bounded_response_model
 from oneleader.modelcheck.liveness.check import CheckpointSettings, Future, check_liveness
-from oneleader.modelcheck.liveness.precompile import precompile_liveness
 from oneleader.modelcheck.liveness.recovers import RecoveryProver
 from oneleader.modelcheck.native.checkpoint import OF_ITS_BEGINNING
 from oneleader.modelcheck.native.precompile import allow_precompilation
@@ -42,7 +42,8 @@ from oneleader.modelcheck.search.answers import (
     iter_property_results,
     with_futures,
 )
-from oneleader.modelcheck.search.engines import Choice, EngineKind, precompile_search, prepare_engine
+from oneleader.modelcheck.search.engines import Choice, EngineKind, prepare_engine
+from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, precompile_ahead
 from oneleader.modelcheck.search.reuse import reuse_or_explore
 from oneleader.modelcheck.search.sampling import Sampling, prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
@@ -84,12 +85,6 @@ DEFAULT_CHANNEL = 2
 REACHABLE = PropertyKind.REACHABLE.value
 PROOF_INVARIANT_SECONDS = 5.0
 """The time limit in seconds for proof-only invariants, unless twice the time spent so far is longer."""
-LONG_SEARCH_STEPS = 200_000
-"""For a search with this many steps, it is quicker to skip the unoptimized build."""
-LARGE_SEARCH_STATES = 20_000
-"""With this many states, proving a `recovers` is quicker than searching its graph."""
-GROWTH_PER_PROCESS = 10
-"""A rough estimate of the factor by which one more process lengthens a search."""
 
 
 @dataclass(frozen=True)
@@ -259,6 +254,7 @@ def run_check(
     known: Mapping[int, Exploration] = MappingProxyType({}),
     *,
     reuse: bool = False,
+    next_check: Check | None = None,
 ) -> Verdict:
     """Run a check, stopping at the first violation or when interrupted.
 
@@ -271,6 +267,7 @@ def run_check(
         remarked: Called with each remark about the engine before a search starts.
         known: The results of an earlier run, by model index. These models are not explored again.
         reuse: Whether explorations that hold are stored in the cache directory, and taken from there.
+        next_check: The check that the caller runs next, whose first model may be compiled in the background.
 
     Returns:
         The combined verdict of all explorations.
@@ -284,6 +281,10 @@ def run_check(
     # A checkpoint refers to the models by their positions.
     if options.choice.engine is EngineKind.AUTO and not is_keeping() and not no_compiler.has_compiler():
         models = no_compiler.sort_by_size(models)
+    later_models: list[Model] = []
+    if next_check is not None:
+        with suppress(SpecError):  # The next check reports its own errors.
+            later_models = build_models(protocol, next_check, options)
     explorations: list[Exploration] = []
     start = time.monotonic()
     with allow_precompilation():
@@ -292,7 +293,7 @@ def run_check(
             if model.for_proofs:
                 proof_seconds = max(PROOF_INVARIANT_SECONDS, 2 * (time.monotonic() - start))
                 limits = replace(limits, seconds=min(proof_seconds, limits.seconds or proof_seconds))
-            next_model = None if number + 1 in known else next(iter(models[number + 1 :]), None)
+            next_model = None if number + 1 in known else next(iter(models[number + 1 :] or later_models), None)
             try:
                 used_states = options.python_states + no_compiler.count_python_states(explorations)
                 limited = replace(options, limits=limits, python_states=used_states)
@@ -430,23 +431,13 @@ def explore(
 
 
 def _precompile(outcome: Outcome, following: Model | None, options: Options, model: Model) -> None:
-    """Start compiling what is needed after a successful safety search: its liveness checks, and the following model.
-
-    Nothing is prepared earlier, so that a safety violation is reported without delay."""
+    """Compile ahead if the options allow it. This follows the safety search, so that a violation is not delayed."""
     # An analysis counts against the time limit of its own search, and a checkpoint may make it unnecessary.
     if options.limits.seconds or options.kept is not None or is_keeping():
         return
-    precompile_liveness(model, options.choice.reductions, expect_long_search=outcome.steps >= LONG_SEARCH_STEPS)
     is_plain_search = options.spread is None and options.choice.fingerprints is None
-    if following is not None and not following.for_proofs and is_plain_search:
-        expected_steps = outcome.steps * GROWTH_PER_PROCESS ** _estimate_growth(model, following)
-        precompile_search(following, options.choice, expect_long_search=expected_steps >= LONG_SEARCH_STEPS)
-
-
-def _estimate_growth(model: Model, following: Model) -> int:
-    """Count the added processes of the following model. Checks usually offset one by lowering a bound."""
-    lowers_bound = any(limit < model.caps.declared.get(name, 0) for name, limit in following.caps.declared.items())
-    return sum(following.sizes) - sum(model.sizes) - lowers_bound
+    is_predictable = following is not None and not following.for_proofs and is_plain_search
+    precompile_ahead(model, outcome, following if is_predictable else None, options.choice)
 
 
 def _run_cached_search(key: object, run_search: Callable[[], SearchResult]) -> SearchResult:

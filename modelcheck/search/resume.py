@@ -20,10 +20,11 @@ def run_resumable_check(
     remarked: RemarkCallback | None = None,
     *,
     reuse: bool = False,
+    next_check: Check | None = None,
 ) -> Verdict:
     """Call `run_check`, reusing and saving checkpointed explorations. `reuse` applies only without a checkpoint."""
     if not is_keeping():
-        return run_check(protocol, check, options, watch, remarked=remarked, reuse=reuse)
+        return run_check(protocol, check, options, watch, remarked=remarked, reuse=reuse, next_check=next_check)
     key, numbers = digest_key((protocol, check)), count()
     max_models = 2 * len(build_models(protocol, check, options))  # Proof-only invariants can split each model in two.
     entries = [_ExplorationCache((key, number), options) for number in range(max_models)]

@@ -17,6 +17,7 @@ from oneleader.api.errors import InputError, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base import outcome
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
@@ -195,6 +196,7 @@ def plan_checks(
     return CheckPlan(protocol, selected, options)
 
 
+@allow_precompilation()
 def run_checks(plan: CheckPlan, listener: Listener = Listener()) -> CheckResult:
     """Run the planned checks until one is violated. After Ctrl-C, return the partial result."""
     protocol, options = plan.protocol, plan.options
@@ -202,8 +204,9 @@ def run_checks(plan: CheckPlan, listener: Listener = Listener()) -> CheckResult:
     def run_one(check: Check, watch: Watch) -> Verdict:
         earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
         remaining = replace(options, python_states=count_python_states(earlier))
+        next_check = next(iter(plan.checks[len(verdicts) + 1 :]), None)
         verdict = run_resumable_check(
-            protocol, check, remaining, watch, remarked=listener.on_remark, reuse=is_reuse_enabled()
+            protocol, check, remaining, watch, listener.on_remark, reuse=is_reuse_enabled(), next_check=next_check
         )
         if was_interrupted(verdict):
             return verdict

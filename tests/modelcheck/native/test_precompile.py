@@ -152,3 +152,18 @@ def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
     results = {result.name: result.result for result in exploration.properties}
     assert exploration.is_interrupted
     assert (results["one_leader_per_token"], results["a_leader_emerges"]) == (Result.HOLDS, Result.UNDECIDED)
+
+
+@needs_compiler
+def test_next_check_is_compiled_ahead_and_only_once(tmp_path, monkeypatch):
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    monkeypatch.setattr(precompile, "MAX_RUNNING_BUILDS", 100)
+    protocol, _ = load(list_builtin_specs()["raft"])
+    first, second = (check_from(f"2 nodes, term <= {limit}", protocol, "--within") for limit in (1, 2))
+    options = Options(only=frozenset({"a_leader_emerges"}))
+    runs = count_calls(monkeypatch, build, "run_compiler")
+    with allow_precompilation():
+        run_check(protocol, first, options, next_check=second)
+        started = len(runs)
+        assert run_check(protocol, second, options).explorations[0].answer is Answer.HOLDS
+    assert len(runs) == started
