@@ -79,10 +79,12 @@ class Endpoints:
         self._endpoint_timeout = timeout / len(urls)
         self._headers = headers
         self._unable, self._explain = unable, explain
+        if tls is None:
+            # Loading the system's CAs is slow, so plain HTTP gets a context that trusts no certificate.
+            uses_tls = any(url.startswith("https://") for url in urls)
+            tls = context_for(None) if uses_tls else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         # Proxies set in the environment are meant for other traffic, and timeouts apply to whole calls.
-        self._client: httpx.AsyncClient = self._httpx.AsyncClient(
-            verify=tls or context_for(None), timeout=None, trust_env=False
-        )
+        self._client: httpx.AsyncClient = self._httpx.AsyncClient(verify=tls, timeout=None, trust_env=False)
 
     async def ask(
         self,
