@@ -6,10 +6,10 @@
 **The fencing token** is one more than the last, and at least the server's clock in microseconds. The clock covers a
 server that has lost its data: tokens continue above the earlier ones, unless its clock was also set back.
 
-**Persistence** determines when the server grants. With `appendonly yes` and `appendfsync always`, each grant is on disk
-before any client hears of it. Otherwise a server that has just started may have forgotten the holder. The lock is then
-granted to nobody until the server has been up for one lease duration, though a holder that it still remembers can
-renew. The client warns about this.
+**Persistence** determines when the server grants. With `appendonly yes`, `appendfsync always` and
+`no-appendfsync-on-rewrite no`, each grant is on disk before any client hears of it. Otherwise a server that has just
+started may have forgotten the holder. The lock is then granted to nobody until the server has been up for one lease
+duration, though a holder that it still remembers can renew. The client warns about this.
 
 **Failure modes:**
 
