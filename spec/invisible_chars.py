@@ -21,8 +21,10 @@ def without_unseen(text: str) -> tuple[str, tuple[Diagnostic, ...]]:
     The replacement preserves positions and the intended meaning, so it causes no spurious errors. Comments and string
     literals are left unchanged.
     """
+    if text.replace("\n", " ").isprintable():
+        return text, ()
     occurrences: dict[str, list[Token]] = {}
-    for token in scan(text) if not text.isprintable() else ():
+    for token in scan(text):
         if token.kind == "other" and unicodedata.category(token.text)[0] in "CZ":
             occurrences.setdefault(token.text, []).append(token)
     characters = list(text)

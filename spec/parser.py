@@ -214,14 +214,14 @@ def _check_indentation(item: ItemText) -> list[Diagnostic]:
 
 
 def _extract_comments(text: str) -> Iterator[Comment]:
-    last_code_line = 0
-    for token in scan(text):
-        if token.kind == "comment":
-            comment_text = token.text.rstrip()
-            span = Span(token.line, token.column, token.line, token.column + len(comment_text))
-            yield Comment(comment_text, last_code_line != token.line, span)
-        elif token.kind not in ("blank", "line"):
-            last_code_line = token.line
+    for number, line in enumerate(text.split("\n"), start=1):
+        if "#" not in line:
+            continue
+        *before, last = scan(line)
+        if last.kind == "comment":
+            comment_text = last.text.rstrip()
+            span = Span(number, last.column, number, last.column + len(comment_text))
+            yield Comment(comment_text, all(token.kind == "blank" for token in before), span)
 
 
 def check_depth(tree: Tree[Token]) -> list[Diagnostic]:
