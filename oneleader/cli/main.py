@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import atexit
 import gc
+import os
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
@@ -73,6 +74,9 @@ def _make_runner(name: str) -> Callable[[Any], None]:
     module = MODULES.get(name, name.replace("-", "_"))
 
     def run(options: Any) -> None:
+        if name not in INTERACTIVE_COMMANDS:  # Those pass their environment on to the user's programs.
+            # NumPy would start one spinning thread per core, although our matrices are too small to benefit.
+            os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
         is_silent = (
             name in INTERACTIVE_COMMANDS
             or getattr(options, "quiet", False)
