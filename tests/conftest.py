@@ -1,4 +1,4 @@
-"""What tests of several folders ask for by name."""
+"""Fixtures and settings for all tests."""
 
 from __future__ import annotations
 
@@ -6,35 +6,67 @@ import gc
 import os
 import signal
 from collections.abc import Iterator
+from contextlib import suppress
+from importlib import import_module
 
 import pytest
 
+from oneleader.cli.main import GC_THRESHOLD_OBJECTS
 from oneleader.modelcheck.native import build
+from tests.paths import ROOT
 from tests.support.profiles import register_profiles
 
 # The commands print annotations in GitHub Actions, where these tests run too.
 os.environ.pop("GITHUB_ACTIONS", None)
 # No test may depend on what another one has checked or proved before.
 os.environ["ONELEADER_REUSE"] = "0"
+os.environ["OPENBLAS_NUM_THREADS"] = "1"
 
 register_profiles()
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collection() -> Iterator[None]:
-    """What is made now stays to the end: half a million objects, among which no garbage need be looked for."""
+def pytest_collection(session: pytest.Session) -> Iterator[None]:
+    """Hide the half a million objects that collection creates from the garbage collector, because they stay alive."""
     gc.disable()
     try:
+        _import_own_share(session.config)
         return (yield)
     finally:
         gc.collect()
         gc.freeze()
         gc.enable()
+        gc.set_threshold(GC_THRESHOLD_OBJECTS)
+
+
+def _import_own_share(config: pytest.Config) -> None:
+    """Let each xdist worker start with different test modules, so that it finds the others' bytecode in the cache."""
+    worker = getattr(config, "workerinput", None)
+    if worker is None or config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
+        return
+    paths = sorted((ROOT / "tests").rglob("test_*.py"))
+    index, count = int(worker["workerid"].removeprefix("gw")), worker["workercount"]
+    for path in paths[index * len(paths) // count : (index + 1) * len(paths) // count]:
+        with suppress(Exception, pytest.skip.Exception):  # The collection imports it again, and reports the problem.
+            import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Run the runtime's tests first. They mostly wait for timers, so at the end they would leave the cores idle."""
+    items.sort(key=lambda item: not item.nodeid.startswith("tests/runtime/"))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def freeze_surviving_objects() -> Iterator[None]:
+    """Collect a module's garbage, and keep later collections from scanning the caches that it has filled."""
+    yield
+    gc.collect()
+    gc.freeze()
 
 
 @pytest.fixture(scope="module")
 def quickly_compiled(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Each protocol is compiled for a few thousand states: what the compiler takes counts, not what it makes."""
+    """Compile without optimization, for modules whose searches take less time than the compiler does."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(build, "MAX_LEVEL", build.UNOPTIMISED)
         patch.setenv("ONELEADER_CACHE", str(tmp_path_factory.mktemp("cache")))
