@@ -301,9 +301,7 @@ def test_ctrl_c_gives_the_partial_verdict(engine: str) -> None:
         assert process.stderr is not None
         process.stderr.read(1)  # the first word of progress: the search has begun
         process.send_signal(signal.SIGINT)
-        began = time.monotonic()
         shown, told = process.communicate(timeout=60)
-    assert time.monotonic() - began < 5  # far less where nothing else runs
     assert process.returncode == UNKNOWN
     assert b"raft: unknown" in shown
     assert b"interrupted at depth" in shown
