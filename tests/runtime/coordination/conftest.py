@@ -1,4 +1,7 @@
-"""Servers, started once for all tests of a worker, and tests that are coroutines."""
+"""Start the servers for this package, and run tests that are coroutines.
+
+The servers stop after the last test of the package, because their heartbeats would use CPU for the rest of the run.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ def pytest_itemcollected(item: pytest.Function) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
-    """Runs a test that is a coroutine."""
+    """Run a test that is a coroutine."""
     if not inspect.iscoroutinefunction(pyfuncitem.obj):
         return None
     arguments = {name: pyfuncitem.funcargs[name] for name in inspect.signature(pyfuncitem.obj).parameters}
@@ -52,55 +55,55 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     return True
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def etcd_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(EtcdServer, tmp_path_factory.mktemp("etcd"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def zookeeper_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(SecureZooKeeperServer, tmp_path_factory.mktemp("zookeeper"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def redis_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(RedisServer, tmp_path_factory.mktemp("redis"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def postgresql_server() -> Iterator[Server]:
     with run_postgresql() as server:
         yield server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def pgbouncer_server(postgresql_server: PostgresServer) -> Iterator[Server]:
     with run_pgbouncer(postgresql_server) as server:
         yield server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def file_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     yield from started(FileServer, tmp_path_factory.mktemp("files"))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def kubernetes_standin() -> Iterator[KubernetesStandin]:
     standin = KubernetesStandin()
     yield standin
     standin.kill()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def consul_standin() -> Iterator[ConsulStandin]:
     standin = ConsulStandin(SPEED)
     yield standin
     standin.kill()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def hosting_group(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    """Whose first node leads, and has waited out the longest lease."""
+    """Start a group whose first node is the leader and has waited out the longest lease."""
     server = FirstHostingGroup(tmp_path_factory.mktemp("hosted"))
     server.start()
 
@@ -130,7 +133,7 @@ def hosting_group(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     ]
 )
 def world(request: pytest.FixtureRequest) -> World:
-    """Each back end."""
+    """Provide each backend in turn."""
     match request.param:
         case "etcd":
             return worlds.etcd(request.getfixturevalue("etcd_server"))
