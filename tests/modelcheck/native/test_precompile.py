@@ -147,7 +147,7 @@ def test_check_analyzes_and_emits_each_model_once(monkeypatch):
 @pytest.mark.slow
 @needs_compiler
 def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
-    monkeypatch.setattr(checks, "precompile_liveness", lambda *_, **__: signal.raise_signal(signal.SIGINT))
+    monkeypatch.setattr(checks, "precompile_ahead", lambda *_, **__: signal.raise_signal(signal.SIGINT))
     (exploration,) = check_raft("3, 4 nodes, term <= 2").explorations
     results = {result.name: result.result for result in exploration.properties}
     assert exploration.is_interrupted

@@ -37,7 +37,7 @@ def at_the_root(monkeypatch: pytest.MonkeyPatch) -> None:
         (RAFT, {"delay": "soon"}, "--delay: invalid distribution 'soon'; expected `1 ms`"),
         (RAFT, {"round_trips": Path("none.txt")}, "--round-trips: none.txt: No such file or directory"),
         (RAFT, {"round_trips": Path("x"), "delay": "1 ms"}, "--round-trips and --delay both set the message latency"),
-        (RAFT, {"heartbeat_timer": "election"}, "--heartbeat-timer: `election` is the election timer (leadership is"),
+        (RAFT, {"heartbeat_timer": "election"}, "--heartbeat-timer: `election` is the election timer (the spec's"),
         (RAFT, {"loss": 1.0}, "--loss: expected a probability"),
         ("spec/protocols/lock_service.elect", {"duplication": 0.1}, "the spec's network does not allow duplication"),
         (RAFT, {"pauses": "1 s"}, "--pauses: '1 s': expected `TIMES every TIME`"),
