@@ -46,17 +46,18 @@ class FairnessAssumption:
         return f"{self.strength.value} {self.what.value}" + (f"{of}{self.name}" if self.name else "")
 
     def describe(self) -> str:
-        """State the assumption in plain words."""
-        name = f"`{self.name}` " if self.name else ""
-        subject, outcome = {
-            ActionClass.DELIVERY: (f"{name}messages", "arrive"),
-            ActionClass.TIMEOUT: (f"armed {name}timers", "fire"),
-            ActionClass.RECOVERY: ("crashes, pauses and partitions", "end"),
-            ActionClass.ACTION: (f"enabled {name}actions", "run"),
-            ActionClass.INPUT: (f"enabled {name}inputs", "occur"),
+        """State the assumption in plain words, with its condition. No assumption rules out the loss of a message."""
+        if self.what is ActionClass.RECOVERY:
+            return "crashes, pauses and partitions eventually end"
+        subject, state, outcome = {
+            ActionClass.DELIVERY: ("messages", "deliverable", "arrive"),
+            ActionClass.TIMEOUT: ("timers", "armed", "fire"),
+            ActionClass.ACTION: ("actions", "enabled", "run"),
+            ActionClass.INPUT: ("inputs", "enabled", "occur"),
         }[self.what]
-        condition = ", even if that is possible only intermittently" if self.strength is Strength.STRONG else ""
-        return f"{subject} eventually {outcome}{condition}"
+        name = f"`{self.name}` " if self.name else ""
+        duration = "stay" if self.strength is Strength.WEAK else "stay or keep becoming"
+        return f"{name}{subject} that {duration} {state} eventually {outcome}"
 
 
 @dataclass(frozen=True, slots=True)
