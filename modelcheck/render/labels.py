@@ -26,9 +26,19 @@ def describe_property(protocol: Protocol, name: str) -> str:
     return f"{name} ({description})" if description else label_property(name)
 
 
+def has_unique_description(protocol: Protocol, name: str) -> bool:
+    """Return whether a property has a description that no other property has, so that it can replace the name."""
+    descriptions = {claim.name: claim.description.split() for claim in protocol.properties}
+    own = descriptions.pop(name, None)
+    return bool(own) and own not in descriptions.values()
+
+
 def format_property_list(protocol: Protocol, names: Iterable[str]) -> str:
-    """List properties by their descriptions, or by name if they have none."""
-    return ", ".join(quote_description(protocol, name) or label_property(name) for name in names)
+    """List properties by their descriptions, or by name if a description does not identify them."""
+    return ", ".join(
+        quote_description(protocol, name) if has_unique_description(protocol, name) else label_property(name)
+        for name in names
+    )
 
 
 def describe_timers(protocol: Protocol) -> Iterator[str]:

@@ -16,7 +16,13 @@ from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
 from oneleader.modelcheck.liveness.stays_outcome import StaysResult
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
-from oneleader.modelcheck.render.labels import describe_timers, format_property_list, label_property, quote_description
+from oneleader.modelcheck.render.labels import (
+    describe_timers,
+    format_property_list,
+    has_unique_description,
+    label_property,
+    quote_description,
+)
 from oneleader.modelcheck.render.layout import COLUMNS, count, format_heading, format_section, format_table, join_words
 from oneleader.modelcheck.render.report import (
     describe_bounds,
@@ -90,8 +96,10 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
         *format_section("Next step", _list_next_steps(verdicts, blocked) if answer is not Answer.HOLDS else ()),
         f"{protocol.name}: {answer.value}" + (f" ({reason})" if reason else ""),
     ]
-    # The table names the properties that the lines below it or the command line refer to.
+    # A description replaces a name only if it is unique, the property is not violated, and nothing refers to the name.
     named = set(re.findall(r"\w+", " ".join(details))).union(*(search.model.only or () for search in explorations))
+    named |= _find_properties(explorations, Result.VIOLATED)
+    named |= {claim.name for claim in protocol.properties if not has_unique_description(protocol, claim.name)}
     table, legend = _format_results(protocol, columns, named)
     return [format_heading(protocol), *table, "", *format_section("Models", legend), *details]
 

@@ -150,6 +150,31 @@ def test_check_suggests_fairness_if_the_spec_has_none(counter: Path) -> None:
     assert result.stdout.endswith("1 node: a run never reaches the goal, and the spec has no fairness assumption)\n")
 
 
+def test_check_states_the_condition_of_fair_delivery(tmp_path: Path) -> None:
+    spec = tmp_path / "lossy.elect"
+    spec.write_text(
+        "protocol lossy\nprocess node:\n    heard: bool = false\nmessage hello()\nnetwork: loss\n"
+        "fairness: weak delivery\non start: broadcast hello()\non hello() from sender: heard := true\n"
+        "leads_to arrives: true ~> exists n in node: n.heard\ncheck quick: 2 nodes\n",
+        encoding="utf-8",
+    )
+    result = run_cli("check", spec)
+    assert result.returncode == VIOLATED  # Every message is lost, so the run must not be said to deliver them all.
+    assert "assumptions: messages that stay deliverable eventually arrive" in unwrap(result.stdout)
+
+
+def test_check_names_every_violated_property(counter: Path) -> None:
+    properties = 'safety first "it is zero": count == 0\nsafety second "it is below one": count < 1\n'
+    counter.write_text(COUNTER + properties, encoding="utf-8")
+    assert re.findall(r"(\w+) +violated$", run_cli("check", counter).stdout, re.MULTILINE) == ["first", "second"]
+
+
+def test_check_names_properties_that_share_a_description(counter: Path) -> None:
+    properties = 'safety first "it is small": count <= 3\nsafety second "it is small": count <= 4\n'
+    counter.write_text(COUNTER + properties, encoding="utf-8")
+    assert re.findall(r"(first|second) +holds", run_cli("check", counter).stdout) == ["first", "second"]
+
+
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout
