@@ -103,11 +103,18 @@ class CommandSupervisor:
 
         Return its exit status as a shell would report it.
         """
+        me, name = self._node.settings.me, self._command.line[0]
+        delay = START_DELAY_FACTOR * self._command.grace
+        log.info("%s will run %s whenever it is the leader", me, name)
         while self._stop_status is None:
             token = self._node.token()
             if token is None:
                 await self._wait_for_change()
-            elif await self._stays_leader(token, START_DELAY_FACTOR * self._command.grace):
+                continue
+            if delay:
+                reason = "so that a previous leader's command can exit first (see --grace)"
+                log.info("%s is waiting %g s before it starts %s, %s", me, delay, name, reason)
+            if await self._stays_leader(token, delay):
                 status = await self._run(token)
                 if status is not None:
                     return status

@@ -118,6 +118,20 @@ def test_command_is_stopped_when_node_fails(tmp_path: Path, ports: list[int]) ->
     asyncio.run(main())
 
 
+def test_waits_before_the_command_are_logged(
+    tmp_path: Path, ports: list[int], caplog: pytest.LogCaptureFixture
+) -> None:
+    async def main() -> None:
+        async with led_by_the_first(tmp_path, ports) as cluster:
+            assert await run_while_leading(cluster.nodes[1], Command(("true",), 0.04), lambda: None) == 0
+
+    with caplog.at_level("INFO", logger="oneleader"):
+        asyncio.run(main())
+    messages = [record.getMessage() for record in caplog.records if record.module == "command"]
+    assert messages[0] == "node1 will run true whenever it is the leader"
+    assert messages[1].startswith("node1 is waiting 0.05 s before it starts true")
+
+
 def test_command_is_killed_even_if_event_loop_is_blocked(tmp_path: Path, ports: list[int]) -> None:
     async def main() -> None:
         async with led_by_the_first(tmp_path, ports) as cluster:
