@@ -71,6 +71,8 @@ def check_report(request: ReportOptions) -> NoReturn:
 
 def _load_report(file: Path) -> ReceivedReport:
     with exit_on_error(str(file)):
+        if file.is_dir():
+            fail(f"{file} is a directory, not a report; to verify a certificate, use `oneleader recheck`")
         text = read_text(file)
     try:
         return parse_report(text)

@@ -37,6 +37,8 @@ run = partial(run_cli, cwd=ROOT)
         (("recheck", "docs", "--time", "nan"), "more than 0 seconds"),
         (("recheck", "docs"), "is not a certificate"),
         (("recheck", "nowhere"), "is not a certificate"),
+        (("recheck", "README.md"), "oneleader report --check"),
+        (("report", "--check", "docs"), "oneleader recheck"),
     ],
 )
 def test_prove_rejects_invalid_input(arguments: tuple[str, ...], said: str) -> None:

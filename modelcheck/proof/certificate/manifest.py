@@ -164,6 +164,10 @@ class CertificateContents:
 def read_manifest(folder: Path) -> CertificateContents:
     """Read and validate the manifest in `folder`. Raises InvalidCertificateError."""
     path = folder / MANIFEST
+    if folder.is_file():
+        raise InvalidCertificateError(
+            f"{folder} is not a certificate, which is a directory; to verify a report, use `oneleader report --check`"
+        )
     if not path.is_file():
         raise InvalidCertificateError(
             f"{folder} is not a certificate: it has no {MANIFEST}; write one with `oneleader prove --out DIR`"
