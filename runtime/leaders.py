@@ -119,7 +119,7 @@ class Leaders:
         self._known: _KnownLeader | None = None
         self._last: _KnownLeader | None = None
         self._highest_token = 0
-        self._why = f"it is the first leader that {me} has seen since startup"
+        self._why = f"{me} has seen no earlier leader since startup"
         """Why the current leader was elected, or why there is none."""
         self._last_heard: dict[Name, float] = {}
         self._campaign_reason: tuple[float, str] | None = None

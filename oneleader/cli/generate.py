@@ -70,5 +70,6 @@ def reject_given_constants(protocol: Protocol, command: str) -> None:
 
 def print_package_summary(where: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
     """Print where the package was written and what was proved about it."""
-    print(f"{where}: generated from {protocol.name} (process types: {', '.join(kind.name for kind in protocol.kinds)})")
+    kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
+    print(f"{where}: generated from {protocol.name}{kinds}")
     print(f"  {emitted.shown}")

@@ -200,5 +200,8 @@ def _escape(text: str) -> str:
 
 def _print_trace(analysis: Analysis) -> None:
     if analysis.trace is not None:
+        spec = analysis.trace.model.protocol.name
+        print(f"This run leads to split brain in {spec}, a model of the library and its server.")
+        print("The verdict and its cause are below the chart.\n")
         show_trace(analysis.trace, CHART)
         print()

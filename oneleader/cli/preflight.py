@@ -8,7 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.render.violation import format_violation
+from oneleader.modelcheck.search.checks import Options, describe_sizes, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
@@ -30,7 +31,7 @@ def print_warnings(protocol: Protocol, spec: Path | str) -> None:
 def iter_warnings(protocol: Protocol, spec: Path | str) -> Iterator[str]:
     """Yield warnings about a protocol. `spec` is the argument that named it on the command line."""
     if (violation := _find_quick_violation(protocol)) is not None:
-        yield f"{protocol.name} is violated: {violation}; run `oneleader check {spec}` for details"
+        yield f"{protocol.name} is violated ({violation}); run `oneleader check {spec}` for details"
     leader = protocol.leader
     if leader is not None and leader.confirmed_by is None and leader.until is None:
         yield (
@@ -55,4 +56,6 @@ def _find_quick_violation(protocol: Protocol) -> str | None:
     if any(exploration.is_interrupted for exploration in verdict.explorations):
         raise KeyboardInterrupt  # the search caught the original interrupt
     violated = [exploration for exploration in verdict.explorations if exploration.answer is Answer.VIOLATED]
-    return violated[0].reason if violated else None
+    if not violated:
+        return None
+    return format_violation(f"{describe_sizes(violated[0].model)}: {violated[0].reason}")

@@ -27,7 +27,7 @@ def test_preflight_has_no_warnings_for_deployable_specs(name: str) -> None:
 def test_preflight_warns_about_violated_spec() -> None:
     protocol, _ = load(BROKEN / "vote_forgotten.elect")
     refuted = next(iter_warnings(protocol, "vote_forgotten"))
-    assert refuted.startswith("vote_forgotten is violated: one_leader_per_token: violated after 7 steps")
+    assert refuted.startswith("vote_forgotten is violated (one_leader_per_token fails after 7 steps with 3 nodes)")
     assert "`oneleader check vote_forgotten`" in refuted
 
 

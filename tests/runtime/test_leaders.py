@@ -50,7 +50,7 @@ def cluster() -> Cluster:
 
 
 def test_all_nodes_log_same_leader_message(cluster: Cluster) -> None:
-    line = "node1 is the leader of orders (token 4): it is the first leader that node1 has seen since startup"
+    line = "node1 is the leader of orders (token 4): node1 has seen no earlier leader since startup"
     assert cluster.said == {ONE: [line], TWO: [line], THREE: [line]}
     cluster.after(2.0)
     known = {node.get_leader() for node in cluster.nodes.values()}

@@ -152,9 +152,9 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
     if placement.tolerates_any_zone:
         verdict = "This placement can elect a leader after the loss or isolation of any one zone."
     elif Survival.DOES_NOT in outcomes or any(len(zone.isolation.winners) > 1 for zone in zones):
-        verdict = "This placement does NOT tolerate the loss or isolation of every zone."
+        verdict = "This placement has a zone whose loss or isolation it does NOT tolerate."
     else:
-        verdict = "It is unknown whether this placement tolerates the loss or isolation of every zone."
+        verdict = "It is unknown whether this placement tolerates the loss or isolation of any one zone."
     times = layout.round_trips if len(set(layout.round_trips)) > 1 else layout.round_trips[:1]
     round_trips = join_words([format_time(time) for time in times])
     yield from wrap(

@@ -110,7 +110,7 @@ def _add_verdict(analysis: Analysis, query: Query, result: CheckResult) -> Analy
         if settings.release_on_cancel
         else "1 leader, 1 standby, at most 4 distinct renewal timestamps"
     )
-    scope = f"with {processes}, {CHANNEL_BOUND}, and time steps of {step}"
+    scope = f"within these bounds: {processes}, {CHANNEL_BOUND}, and time steps of {step}"
     check = f"verdict model-checked {scope}"
     if overlap >= 0:
         if result.holds:
