@@ -12,29 +12,40 @@ from oneleader.spec.show import show_duration
 def describe_timing(clocks: Clocks, *, drifts: bool) -> Iterator[str]:
     """Yield lines that describe the assumed drift, pauses and delays, and each timer's duration in real time."""
     timing, tick = clocks.timing, clocks.timing.tick
-    limits = []
+    limits = [f"time advances in ticks of {show_duration(tick)}"]
     if drifts:
         numerator, denominator = timing.drift or (0, 1)
-        limits.append(
-            f"clock drift of at most {numerator} in {denominator}" if numerator else "no drift in clock rates"
-        )
+        drift = f"{numerator} in {denominator} ({100 * numerator / denominator:.3g} %)"
+        limits.append(f"clocks drift by at most {drift}" if numerator else "clock rates do not drift")
         if timing.offset:
-            limits.append(f"clock jumps of at most {show_duration(timing.offset)} while a timer runs")
+            limits.append(f"a clock jumps by at most {show_duration(timing.offset)} while a timer runs")
     else:
-        limits.append("no clock drift")
+        limits.append("clocks do not drift")
     if clocks.pauses:
         limits.append(f"a pause lasts {_format_limit(clocks.pauses[0].longest * tick, timing.pause)}")
     limits.append(f"a message takes {_format_limit((clocks.delay or 0) * tick, timing.delay)}")
-    yield f"time: ticks of {show_duration(tick)}; {', '.join(limits)}"
+    yield "; ".join(limits)
+    yield _describe_timers(clocks)
+
+
+def _describe_timers(clocks: Clocks) -> str:
+    tick, free = clocks.timing.tick, clocks.timing.free
     names = Counter(clock.timer for clock in clocks.timers)
-    timers = (
-        f"{clock.kind + '.' if names[clock.timer] > 1 else ''}{clock.timer} "
-        f"{_format_range(clock.shortest * tick, clock.longest * tick)}"
+    expiries = [
+        (
+            f"{clock.kind}.{clock.timer}" if names[clock.timer] > 1 else clock.timer,
+            f"after {_format_range(clock.shortest * tick, clock.longest * tick)}",
+        )
         for clock in clocks.timers
-        if clock.timer not in timing.free
+        if clock.timer not in free
+    ]
+    expiries += [(name, "at any time") for name in free]
+    if not expiries:
+        return "there are no timers"
+    (first, expiry), *others = expiries
+    return f"in real time, the timer `{first}` expires {expiry}" + "".join(
+        f", `{name}` {when}" for name, when in others
     )
-    free = f"; {', '.join(timing.free)}: any duration" if timing.free else ""
-    yield f"      timer durations in real time: {', '.join(timers) or 'none'}{free}"
 
 
 def _format_limit(limit: int, declared: int | None) -> str:

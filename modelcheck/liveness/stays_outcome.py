@@ -68,7 +68,8 @@ def describe_network_assumption(spared: tuple[Name, ...], claim: Property) -> st
     subject, *others = map(str, spared)
     if not others:
         return f"{subject} is up"
-    return f"messages between {subject} and {' and '.join(others)} arrive within {claim.within} ms"
+    peers = others[0] if len(others) == 1 else f"each of {', '.join(others[:-1])} and {others[-1]}"
+    return f"messages between {subject} and {peers} arrive within {claim.within} ms"
 
 
 def describe_flapping(claim: Property, whom: Name | None, loop: int, length: int) -> Violation:

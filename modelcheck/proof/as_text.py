@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
@@ -101,7 +102,7 @@ def _list_proved(proof: Proof) -> Iterator[str]:
 
 
 def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[str], str] = str) -> list[str]:
-    meaning = "Each goal can be reached from every reachable state. The proof sets no time limit."
+    meaning = "Each of these is possible from every reachable state, but may take arbitrarily long."
     return [*describe_recovery(proved, label), meaning] if proved else []
 
 
@@ -154,7 +155,7 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
     if any(size.proved for part in proof.parts for size in part.sizes):
         yield f"induction, with no bound on terms, steps or messages ({proof.solver}, {seconds:.1f} s)"
         if inferred := sum(len(part.found) for part in proof.parts):
-            yield f"the inductive invariant needs {count(inferred, 'clause')} that the spec lacks" + (
+            yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
                 "" if verbose else " (see --verbose)"
             )
 
@@ -237,17 +238,21 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     """Describe the verification of a certificate, and end with the verdict."""
     counted = result.counted
     yield f"{result.protocol} (spec {result.spec_sha256[:12]})"
-    yield from format_section("Claims", map(_describe_claim, result.claims))
-    yield from format_section("Recovery", map(sanitize_line, _list_recovery(result.recovery)))
-    yield from format_section(
-        "Assumptions", [result.assumptions, *(line for claim in result.claims for line in claim.time)]
+    spec = result.spec
+    describe = label_property if spec is None else partial(describe_property, spec)
+    for claim in result.claims:
+        yield from format_section("Claims", map(sanitize_line, _list_claim(claim, describe)))
+    recovery = _list_recovery(
+        result.recovery, lambda name: name if spec is None else format_property_list(spec, [name])
     )
-    undecided = [", ".join(result.not_decided)] if result.not_decided else []
-    yield from format_section("Not claimed", [*result.left_open, *undecided])
-    obligations, refutations = count(counted.obligations, "obligation"), count(counted.refutations, "DRUP refutation")
+    yield from format_section("Recovery", map(sanitize_line, recovery))
+    timing = (line for claim in result.claims for line in claim.time)
+    yield from format_section("Assumptions", [result.assumptions, *timing])
+    yield from format_section("Not claimed", [*result.left_open, *map(describe, result.not_decided)])
+    obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
     method = [
         f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
-        f"The built-in checker accepted {refutations}.",
+        f"Oneleader's own checker verified {sat_proofs} step by step (DRUP format).",
         *(() if result.wrong else result.method),
     ]
     yield from format_section("Method", map(sanitize_line, method))
@@ -260,6 +265,7 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     )
 
 
-def _describe_claim(claim: Claim) -> str:
+def _list_claim(claim: Claim, describe: Callable[[str], str]) -> Iterator[str]:
     restriction = f", without {', '.join(claim.without)}" if claim.without else ""
-    return f"for {'; '.join(claim.sizes)}{restriction}: {', '.join(map(label_property, claim.properties))}"
+    yield f"for {_join_sizes(claim.sizes)}{restriction}:"
+    yield from (f"  {describe(name)}" for name in claim.properties)

@@ -24,13 +24,16 @@ def format_blocked_run(model: Model, result: Future) -> Iterator[str]:
     lines = [f"{number}. {step}" for number, step in enumerate(run.steps, 1)]
     if run.stabilizes_after is not None:
         gone = f", with {join_words(map(str, run.gone))} permanently down" if run.gone else ""
-        raised = f"; numbers may now exceed their bounds by {result.more}" * bool(result.more and model.caps.declared)
+        raised = ""
+        if result.more and model.caps.declared:
+            names = join_words(dict.fromkeys(name for _, name in model.caps.declared))
+            raised = f"; to leave room for recovery, the search lets {names} go {result.more} higher"
         if isinstance(result, RecoversResult) and result.extra_capacity:
             raised += f"; channels now hold {result.extra_capacity} more"
         lines.insert(run.stabilizes_after, f"(no faults from here on{gone}{raised})")
     lines.append(f"blocked by {join_words(run.bounds, 'or')}: {run.blocked or 'a later step'}")
     if isinstance(result, LeadsToResult) and result.rebased:
-        lines.append(f"(the bound on {join_words(result.rebased)} limits the gap between values)")
+        lines.append(f"(the bound on {join_words(result.rebased)} limits the highest value minus the lowest)")
     heading = f"{result.claim.name}, {describe_sizes(model)}: this run reaches a bound before the goal"
     # The section drops repeated entries, and the numbers keep equal steps distinct.
     yield from format_section("Blocked run", [heading, *lines])
@@ -72,11 +75,14 @@ def _suggest_for_recovers(name: str, run: BlockedRun) -> Iterator[str]:
 def _suggest_for_runaway(result: LeadsToResult, run: BlockedRun) -> Iterator[str]:
     assert result.claim.then is not None
     yield (
-        f"A higher bound is unlikely to decide {result.claim.name}: {run.runaway} can keep going while the others "
-        "wait, and fairness does not limit for how long."
+        f"A higher bound is unlikely to decide {result.claim.name}: {run.runaway} can exceed any bound by "
+        "taking steps while the other processes wait, and fairness does not limit how long they wait."
     )
     assumes_recovery = any(promise.what is ActionClass.RECOVERY for promise in result.fairness.promises)
     if run.has_lasting_fault and not assumes_recovery:
-        yield "In this run a crash or a partition lasts. If they always end, add `weak recovery` to the fairness."
+        yield (
+            "In this run, a crashed process stays down or a partition never heals. "
+            "To assume that such faults always end, add `weak recovery` to the spec's `fairness` line."
+        )
     goal = show(result.claim.then)
     yield f"To check that the goal always remains reachable, use `recovers {result.claim.name}: {goal}` instead."

@@ -14,7 +14,7 @@ from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedRespon
 from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
 from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult
+from oneleader.modelcheck.liveness.stays_outcome import StaysResult, describe_network_assumption
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
 from oneleader.modelcheck.render.labels import (
     describe_timers,
@@ -164,7 +164,7 @@ def _format_rows(
     room = max(COLUMNS - len(LIVENESS) - 2 - result_columns, MIN_LABEL_COLUMNS)
     rows = [["", "", *titles] for titles in header]
     if any(quote_description(protocol, name) for name in properties.keys() - named):
-        rows[-1][1] = "(--verbose shows all names)"
+        rows[-1][1] = "property (--verbose adds names)"
     for group in GROUPS:
         members = [result for result in properties.values() if classify(result) == group]
         members.sort(key=lambda result: (result.kind == STANDARD) == (result.name == FAILURE))
@@ -195,7 +195,7 @@ def _list_assumptions(columns: dict[Column, list[Exploration]]) -> Iterator[str]
         yield f"network: {first.network}"
         yield f"faults: {first.faults}"
     timings = [time_to_json(search.model.protocol.clocks, search.model.faults) for search, *_ in columns.values()]
-    for timing, explorations in zip(timings, columns.values(), strict=True):
+    for timing, (column, explorations) in zip(timings, columns.items(), strict=True):
         numbers = [str(number) for number, other in enumerate(timings, 1) if other == timing]
         scope = f"model{'s' * (len(numbers) > 1)} {join_words(numbers)}: " if len(numbers) < len(timings) else ""
         yield from (scope + line for line in timing)
@@ -203,15 +203,17 @@ def _list_assumptions(columns: dict[Column, list[Exploration]]) -> Iterator[str]
             if isinstance(result, LeadsToResult):
                 yield f"fairness: {result.fairness.describe() or 'none'}"
             elif isinstance(result, BoundedResponseResult | StaysResult):
-                yield from _list_own_assumptions(result, timing)
+                yield from _list_own_assumptions(result, timing, column.sizes)
 
 
-def _list_own_assumptions(result: BoundedResponseResult | StaysResult, common: Sequence[str]) -> Iterator[str]:
+def _list_own_assumptions(
+    result: BoundedResponseResult | StaysResult, common: Sequence[str], sizes: str
+) -> Iterator[str]:
     """Yield what one property assumes about time and the network, beyond the assumptions of its model."""
-    lines = [" ".join(line.split()) for line in result.times]
+    name = result.claim.name
+    yield from (f"for {name}: {line}" for line in result.times if line not in common)
     if isinstance(result, StaysResult) and result.spared:
-        lines.append(result.network_assumption)
-    yield from (f"for {result.claim.name}: {line}" for line in lines if line not in common)
+        yield f"for {name} with {sizes}: {describe_network_assumption(result.spared, result.claim)}"
 
 
 def _list_measurements(columns: dict[Column, list[Exploration]]) -> Iterator[str]:

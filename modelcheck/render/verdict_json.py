@@ -146,7 +146,7 @@ def _convert_liveness(finding: Future) -> Recovers | LeadsTo | Stays:
             reason=finding.reason,
             spared=[str(name) for name in finding.spared],
             within_ms=finding.claim.within,
-            times=[" ".join(line.split()) for line in finding.times],
+            times=list(finding.times),
             states=finding.states,
         )
     if isinstance(finding, BoundedResponseResult):
@@ -167,7 +167,7 @@ def _convert_liveness(finding: Future) -> Recovers | LeadsTo | Stays:
             gone=finding.gone,
             within_ms=finding.limit,
             latest_ms=UNSET if finding.stopped is not None else finding.latest,
-            times=[" ".join(line.split()) for line in finding.times],
+            times=list(finding.times),
         )
     if isinstance(finding, LeadsToResult):
         return LeadsTo(

@@ -17,7 +17,7 @@ from oneleader.modelcheck.semantics.model import (
     link_order,
     packet_order,
 )
-from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.modelcheck.semantics.reference import get_leader_token, is_paused, process_state, take_initial_step
 from oneleader.modelcheck.traces.compound_values import merge_compound_values
 from oneleader.modelcheck.traces.explain import explain_witness
@@ -394,7 +394,10 @@ def _describe_ending(trace: Trace) -> Conclusion:
             verdict = f"step {len(trace)} causes a runtime error"
         if trace.arbitrary:
             verdict = f"not inductive: {verdict}, starting from a state that may be unreachable"
-        return Conclusion(True, verdict, violation.text, claim.description if claim else "", violation.clauses)
+        # A standard property is a sentence, which would read as a fact about the run without a label.
+        is_sentence = violation.property != FAILURE and violation.text == STANDARD_TEXTS.get(violation.property)
+        text = f"required: {violation.text}" if is_sentence else violation.text
+        return Conclusion(True, verdict, text, claim.description if claim else "", violation.clauses)
     if trace.shows is not None:
         return Conclusion(False, trace.shows.verdict, trace.shows.text, "", trace.shows.clauses)
     claim = declared.get(trace.witness)

@@ -73,7 +73,7 @@ def test_bmc_applies_size_network_fault_and_property_options() -> None:
     )  # fmt: skip
     assert done.returncode == CLEAN
     assert "  2 nodes; no bound on terms" in done.stdout and "  4 nodes; no bound on terms" in done.stdout
-    assert "network: reliable, in order on each link; faults: crash up to 1" in done.stdout
+    assert "network: reliable, in order on each link; faults: crash (at most once in a run)" in done.stdout
     assert "violations of: no runtime errors, one_leader_per_token" in done.stdout
 
 

@@ -93,8 +93,8 @@ def test_timed_option_overrides_timing_and_needs_timed_spec() -> None:
         "spec/protocols/lease.elect", "--to", "murphi", "--faults", "drift", "--timed", "lease 30 s, drift 1 in 2"
     )
     assert done.returncode == 0, done.stderr
-    assert "clock drift of at most 1 in 2" in done.stdout
-    assert "lease 20 s to 1 min; pace: any duration" in done.stdout
+    assert "clocks drift by at most 1 in 2 (50 %)" in done.stdout
+    assert "`lease` after 20 s to 1 min, `pace` at any time" in done.stdout
     refused = run("spec/protocols/raft.elect", "--to", "murphi", "--timed", "tick 1 s")
     assert (refused.returncode, refused.stdout) == (2, "")
     assert "the spec is not `timed`" in refused.stderr

@@ -175,6 +175,21 @@ def test_check_names_properties_that_share_a_description(counter: Path) -> None:
     assert re.findall(r"(first|second) +holds", run_cli("check", counter).stdout) == ["first", "second"]
 
 
+def test_check_describes_limited_faults_in_words(counter: Path) -> None:
+    output = unwrap(run_cli("check", counter, "--faults", "crash of node up to 1, restart up to 2").stdout)
+    assert "crash of any node (at most once in a run)" in output
+    assert "restart (crash and restart in one step; at most 2 times in a run)" in output
+
+
+def test_recheck_lists_properties_with_their_descriptions(counter: Path, tmp_path: Path) -> None:
+    described = 'safety natural "the count is not negative": count >= 0\nreachable two "the count is 2": count == 2\n'
+    counter.write_text(COUNTER.replace("count <= 5", "count >= 0") + described, encoding="utf-8")
+    run_cli("prove", counter, "--sizes", "1", "--no-search", "--out", tmp_path / "certificate")
+    claimed, _, unclaimed = unwrap(run_cli("recheck", tmp_path / "certificate").stdout).partition("Not claimed:")
+    assert 'natural ("the count is not negative")' in claimed
+    assert 'two ("the count is 2")' in unclaimed
+
+
 def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -> None:
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout

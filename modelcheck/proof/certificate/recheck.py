@@ -12,7 +12,7 @@ proof of an obligation that is now encoded differently is skipped.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import has_user_files
@@ -83,6 +83,8 @@ class CertificateVerdict:
     """Whether the stored obligations and refutations are identical to the rebuilt ones."""
     recovery: tuple[tuple[str, int | None], ...]
     """The recovery goals that the certificate claims, each with a size."""
+    spec: Protocol | None = field(compare=False, repr=False)
+    """The spec in the certificate, or None if it could not be loaded."""
 
     @property
     def holds(self) -> bool:
@@ -92,9 +94,9 @@ class CertificateVerdict:
     def method(self) -> tuple[str, ...]:
         """The sentences that explain how an accepted certificate was verified."""
         if self.matches_stored:
-            return ("The stored files match the manifest, and the stored obligations equal the rebuilt ones.",)
+            return ("The certificate's files match their checksums, and its obligations equal the rebuilt ones.",)
         return (
-            "The stored files match the manifest. The verdict depends only on the rebuilt obligations.",
+            "The certificate's files match their checksums. The verdict depends only on the rebuilt obligations.",
             f"NOT verified: the stored obligations, which differ from this version's. Their author: {self.made_by}.",
         )
 
@@ -157,6 +159,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     }
     return CertificateVerdict(
         recovery=recovery,
+        spec=specs.original,
         protocol=claimed.manifest.protocol,
         spec_sha256=claimed.manifest.spec_sha256,
         proved=tuple(_describe_proved_sizes(claimed, specs.whole)),

@@ -91,7 +91,7 @@ def describe_assumptions(model: Model) -> tuple[str, ...]:
         f"network: {describe_network(model.network)}",
         f"faults: {describe_model_faults(model)}",
         describe_bounds(model),
-        *(() if clocks is None else (" ".join(line.split()) for line in describe_timing(clocks, drifts=model.drifts))),
+        *(() if clocks is None else describe_timing(clocks, drifts=model.drifts)),
     )
 
 

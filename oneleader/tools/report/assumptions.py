@@ -121,11 +121,10 @@ def _describe_timing(protocol: Protocol) -> Iterator[str]:
     clocks = with_time(protocol, protocol.network, protocol.faults).clocks
     if clocks is not None:
         drifts = any(fault.kind is FaultKind.DRIFT for fault in protocol.faults)
-        yield from (_to_sentence(" ".join(line.split())) for line in describe_timing(clocks, drifts=drifts))
+        yield from map(_to_sentence, describe_timing(clocks, drifts=drifts))
 
 
 def _to_sentence(text: str) -> str:
-    text = text.removeprefix("time: ")
     return f"{text[:1].upper()}{text[1:]}."
 
 

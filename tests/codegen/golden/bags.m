@@ -4,8 +4,8 @@
 -- network: loss, reordering, at most 3 messages on a link
 -- bounds: seen <= 1
 -- faults: pause of node up to 1
--- time: ticks of 500 ms; no clock drift, a pause lasts arbitrarily long, a message takes at most 1 s
---       timer durations in real time: wait 1 s to 2 s
+-- time advances in ticks of 500 ms; clocks do not drift; a pause lasts arbitrarily long; a message takes at most 1 s
+-- in real time, the timer `wait` expires after 1 s to 2 s
 --
 -- Run: rumur --deadlock-detection off --symmetry-reduction exhaustive --output model.c FILE
 --      cc -O3 model.c -lpthread

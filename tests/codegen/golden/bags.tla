@@ -3,8 +3,8 @@
 \*
 \* network: loss, reordering
 \* faults: pause of node up to 1
-\* time: ticks of 500 ms; no clock drift, a pause lasts arbitrarily long, a message takes at most 1 s
-\*       timer durations in real time: wait 1 s to 2 s
+\* time advances in ticks of 500 ms; clocks do not drift; a pause lasts arbitrarily long; a message takes at most 1 s
+\* in real time, the timer `wait` expires after 1 s to 2 s
 EXTENDS Integers, FiniteSets, Sequences, TLC, Bags
 
 CONSTANTS node, none, max_seen, max_channel, max_note_seen, max_pauses

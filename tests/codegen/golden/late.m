@@ -4,8 +4,8 @@
 -- network: loss, at most 2 messages on a link
 -- bounds: none
 -- faults: pause up to 1, crash up to 1, partition up to 1
--- time: ticks of 1 s; no clock drift, a pause lasts arbitrarily long, a message takes at most 2 s
---       timer durations in real time: wait 2 s
+-- time advances in ticks of 1 s; clocks do not drift; a pause lasts arbitrarily long; a message takes at most 2 s
+-- in real time, the timer `wait` expires after 2 s
 --
 -- Run: rumur --deadlock-detection off --symmetry-reduction exhaustive --output model.c FILE
 --      cc -O3 model.c -lpthread

@@ -250,7 +250,7 @@ def test_summary_does_not_advise_a_higher_bound_that_would_be_reached_too() -> N
 def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
     summary = summarize(RUNAWAY)
     assert summary.count("Blocked run:") == summary.count("unlikely to decide") == summary.count(STOPS_SHORT) == 1
-    assert "worker1 can keep going" in summary and "--within" not in summary
+    assert "worker1 can exceed any bound" in summary and "--within" not in summary
     assert "use `recovers finishes: exists b in boss: b.done` instead" in summary
     advised = changed(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
     assert summarize(advised).endswith("holds within bounds")
@@ -260,7 +260,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
 def test_summary_explains_unbounded_gap_between_terms() -> None:
     summary = summarize((CASES / "prio.elect").read_text(encoding="utf-8"), fairness=RECOVERY)
     assert summary.count("Blocked run:") == summary.count("unlikely to decide eventually_leader") == 1
-    assert "the bound on epoch limits the gap between values" in summary
+    assert "the bound on epoch limits the highest value minus the lowest" in summary
 
 
 def test_summary_lists_skipped_given_values_once() -> None:

@@ -175,7 +175,7 @@ def test_report_shows_worst_case_latency() -> None:
         "the goal is reached within 4 s",
         "the goal is reached within 15 s",
         "with all clients but one permanently down, for any choice of survivor",
-        "time: ticks of 1 s; no clock drift, a message takes at most 1 s",
+        "time advances in ticks of 1 s; clocks do not drift; a message takes at most 1 s",
     ):
         assert f"      {line}\n" in said
 

@@ -69,7 +69,7 @@ def test_report_rounds_limits_to_ticks_and_qualifies_timers() -> None:
     said = report(verdict(TWO))
     assert "a pause lasts at most 2 s (1.5 s in whole ticks)" in said
     assert "a message takes at most 1 s (700 ms in whole ticks)" in said
-    assert "timer durations in real time: client.lease 4 s, server.lease 5 s" in said
+    assert "the timer `client.lease` expires after 4 s, `server.lease` after 5 s" in said
 
 
 @pytest.mark.slow

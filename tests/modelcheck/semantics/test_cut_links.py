@@ -12,7 +12,7 @@ from tests.modelcheck.liveness.specs import RAFT, model
 def test_link_cut_is_subsumed_by_message_loss() -> None:
     for network in ("", "loss"):
         of = model(RAFT, "3 nodes, term <= 1", network=network, faults="restart, cut")
-        assert describe_model_faults(of).endswith("cut (covered: any message may be lost)")
+        assert describe_model_faults(of).endswith("cut (already modelled, because any message may be lost)")
 
 
 def test_link_cut_is_rejected_on_reliable_network() -> None:
