@@ -156,9 +156,10 @@ def test_fault_checkbox_changes_only_its_own_fault(browser: sync_api.Browser, ex
     page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
     page.locator("#assumed").click()
     page.get_by_role("checkbox", name="duplication").click()
-    page.locator("#assumed", has_text="faults: restart up to 1, cut").wait_for()
+    restart = "restart (crash and restart in one step; at most once in a run)"
+    page.locator("#assumed", has_text=f"faults: {restart}, cut").wait_for()
     page.get_by_role("checkbox", name="crash").click()
-    page.locator("#assumed", has_text="faults: restart up to 1, crash, cut").wait_for()
+    page.locator("#assumed", has_text=f"faults: {restart}, crash, cut").wait_for()
     assert page.wrong == []
 
 

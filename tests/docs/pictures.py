@@ -25,6 +25,8 @@ def main() -> None:
         page.get_by_text("Counterexample found: one_leader_per_token is false after step 7").wait_for()
         page.keyboard.press("End")
         page.get_by_text("node3 receives heartbeat(1)").first.wait_for()
+        # The editor highlights syntax in the background after it scrolls.
+        page.locator(".cm-line", has_text="on heartbeat(t)").locator("span").first.wait_for()
         page.screenshot(path=str(ROOT / "docs/explore.png"))
         browser.close()
         server.terminate()

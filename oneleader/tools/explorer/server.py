@@ -19,6 +19,7 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from oneleader.modelcheck.render.report import describe_faults
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.format import format_source
 from oneleader.spec.source import Source
@@ -67,6 +68,8 @@ class Spec(Part, frozen=True):
     """The effective sizes and bounds, or an empty string if they are invalid."""
     own: Mapping[str, str] = msgspec.field(default_factory=dict)
     properties: tuple[tuple[str, str], ...] = ()
+    fault_descriptions: Mapping[str, str] = msgspec.field(default_factory=dict)
+    """The words that `check` prints for each declared or selected fault, keyed by the fault in spec syntax."""
 
 
 class RunRequest(Part, frozen=True):
@@ -253,9 +256,10 @@ def analyze_spec(settings: Settings) -> Spec:
         return Spec(sha256=source.sha256, problems=convert_problems(refused))
     defaults = build_setup(Settings(name=settings.name, text=settings.text)) if protocol.checks else None
     try:
-        within = format_sizes_field(build_setup(settings).model)
+        setup = build_setup(settings)
+        within, selected_faults = format_sizes_field(setup.model), setup.options.faults or ()
     except SpecError:
-        within = ""  # the error is reported when a run is requested
+        within, selected_faults = "", ()  # the error is reported when a run is requested
     return Spec(
         sha256=source.sha256,
         problems=tuple(convert_problem(settings.name, item) for item in warnings),
@@ -263,6 +267,10 @@ def analyze_spec(settings: Settings) -> Spec:
         within=within,
         own=format_default_fields(protocol),
         properties=tuple((item.name, item.kind.value) for item in protocol.properties),
+        fault_descriptions={
+            str(fault): describe_faults((fault,), timed=protocol.clocks is not None)
+            for fault in (*protocol.faults, *selected_faults)
+        },
     )
 
 

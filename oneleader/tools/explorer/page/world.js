@@ -24,7 +24,7 @@ function same(words, others) {
 // `changed` is called with the settings as text. A setting is empty if it equals the spec's default.
 export function world(form, summary, changed) {
     const network = form.querySelector("#network"), faults = form.querySelector("#faults"), timed = form.querySelector("#timed");
-    let within = "";
+    let within = "", descriptions = {};
     let own = { network: "", faults: "", time: "" }, now = { within: "", network: "", faults: "", timed: "" };
 
     function ticked(fieldset) {
@@ -47,7 +47,8 @@ export function world(form, summary, changed) {
     }
 
     function tell() {
-        const said = [within || now.within || form.within.placeholder, now.network || own.network, `faults: ${now.faults || own.faults}`];
+        const described = parts(now.faults || own.faults).map((fault) => descriptions[fault] ?? fault).join(", ") || "none";
+        const said = [within || now.within || form.within.placeholder, now.network || own.network, `faults: ${described}`];
         summary.textContent = said.filter(Boolean).join(" · ");
     }
 
@@ -60,6 +61,7 @@ export function world(form, summary, changed) {
         shown(spec, chosen = now) {
             own = spec.own;
             within = spec.within;
+            descriptions = spec.fault_descriptions;
             now = chosen;
             form.within.placeholder = spec.rows[0] ?? "3 nodes";
             form.within.value = now.within;
