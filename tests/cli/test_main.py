@@ -178,3 +178,13 @@ def test_check_import_does_not_load_liveness_dependencies() -> None:
     asked = "import sys, oneleader.cli.check; print({'numpy', 'scipy', 'networkx'} & set(sys.modules))"
     done = subprocess.run([sys.executable, "-c", asked], capture_output=True, text=True, check=True)
     assert done.stdout == "set()\n"
+
+
+@pytest.mark.parametrize(
+    ("command", "wrong", "right"),
+    [("check", "--nodes", "--within"), ("prove", "--nodes", "--sizes"), ("compare", "--sizes", "--nodes")],
+)
+def test_wrong_size_option_suggests_the_size_option_of_the_command(command: str, wrong: str, right: str) -> None:
+    result = run_cli(command, "raft", wrong, "3")
+    assert result.returncode == 2
+    assert re.findall(r"--\w+", result.stderr.partition("Error:")[2]) == [wrong, right]

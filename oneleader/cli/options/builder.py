@@ -27,6 +27,9 @@ TYPES: dict[type, click.ParamType[Any]] = {
     Path: click.Path(path_type=Path),
 }
 
+SIZE_FLAGS = ("--within", "--sizes", "--nodes")
+"""The flags with which different commands take a cluster size."""
+
 
 def parse_seconds(value: str | float) -> float:
     """Convert the value of a SECONDS option, which is a plain number or a duration such as `2m`."""
@@ -81,12 +84,31 @@ class _Positional(click.Argument):
 class _Command(click.Command):
     """A command whose `--help` also lists its positional arguments."""
 
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            # Click suggests options with a similar spelling, which does not help with these synonyms.
+            options = [option for option in self.params if option.opts[0] in SIZE_FLAGS]
+            if error.option_name in SIZE_FLAGS and options:
+                usage = _format_size_example(options[0])
+                message = f"No such option '{error.option_name}'. To set the cluster size, pass {usage}."
+                raise click.NoSuchOption(error.option_name, message, ctx=ctx) from None
+            raise
+
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         rows = [parameter.line for parameter in self.params if isinstance(parameter, _Positional)]
         if rows:
             with formatter.section("Arguments"):
                 formatter.write_dl(rows)
         super().format_options(ctx, formatter)
+
+
+def _format_size_example(option: click.Parameter) -> str:
+    flag = option.opts[0]
+    if flag != "--within":
+        return f"{flag} 3"
+    return "--within '3 nodes, term <= 2'" if option.metavar == "BOUNDS" else "--within '3 nodes'"
 
 
 def build_command(name: str, options: type, run: Callable[[Any], None]) -> click.Command:
