@@ -22,10 +22,12 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
 from oneleader.spec.render import sanitize_line
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""
+NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
 RECHECK_VERDICTS = {
     HOLDS: "the certificate holds",
     WRONG: "the certificate does NOT hold",
@@ -147,7 +149,7 @@ def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     if missing and proof.original.leader is not None:
         yield "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
     if others := [name for name in names if name not in provable | partly_proved]:
-        yield "these liveness properties and sanity checks, which need `oneleader check`:"
+        yield NEEDS_CHECK
         yield from (f"  {describe_property(proof.original, name)}" for name in others)
 
 
@@ -248,7 +250,7 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     yield from format_section("Recovery", map(sanitize_line, recovery))
     timing = (line for claim in result.claims for line in claim.time)
     yield from format_section("Assumptions", [result.assumptions, *timing])
-    yield from format_section("Not claimed", [*result.left_open, *map(describe, result.not_decided)])
+    yield from format_section("Not claimed", _list_unclaimed(result))
     obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
     method = [
         f"{result.solver} checked {obligations} that were rebuilt from the spec ({seconds:.1f} s).",
@@ -263,6 +265,27 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     yield f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}" + (
         ", but covers only some properties" if is_partial else ""
     )
+
+
+def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:
+    """List the properties that a certificate does not claim, grouped by the reason."""
+    yield from result.left_open
+    if (spec := result.spec) is None:
+        return
+    kinds = {claim.name: claim.kind for claim in spec.properties}
+    partly_proved = {goal for goal, _ in result.recovery}
+    by_reason: dict[str, list[str]] = {}
+    for name in result.not_decided:
+        if name in partly_proved:
+            reason = "these properties, which are proved only for the cluster sizes listed above:"
+        elif kinds.get(name) in (*LIVENESS_KINDS, PropertyKind.REACHABLE):
+            reason = NEEDS_CHECK
+        else:
+            reason = "these properties, for which the certificate has no proof:"
+        by_reason.setdefault(reason, []).append(name)
+    for reason, names in by_reason.items():
+        yield reason
+        yield from (f"  {describe_property(spec, name)}" for name in names)
 
 
 def _list_claim(claim: Claim, describe: Callable[[str], str]) -> Iterator[str]:

@@ -196,7 +196,7 @@ def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -
     assert "which need `oneleader check`: counted" in unwrap(proved)
     assert proved.endswith("counter: proved safe for 2 nodes; 1 recovery claim proved for 2 nodes\n")
     rechecked = run_cli("recheck", tmp_path / "certificate").stdout
-    assert "Not claimed: counted" in unwrap(rechecked)
+    assert "which need `oneleader check`: counted" in unwrap(rechecked).partition("Not claimed:")[2]
     assert rechecked.endswith("counter: the certificate holds\n")
 
 
