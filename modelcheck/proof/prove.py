@@ -107,7 +107,7 @@ def prove_from_stored(
     built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
     for origin, clauses in chain([("the previous proof", previous)] if previous else [], built_in):
         extended = append_clauses(protocol, clauses)
-        notify(f"trying the invariant of {origin}")
+        notify(f"checking whether the invariant saved from {origin} is inductive")
         if _is_own_invariant_inductive(extended, wanted, assumptions, ()):
             proof = _prove_with_own_clauses(extended, wanted, assumptions, notify, ())
             if is_best_possible(proof):

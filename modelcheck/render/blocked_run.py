@@ -27,14 +27,15 @@ def format_blocked_run(model: Model, result: Future) -> Iterator[str]:
         raised = ""
         if result.more and model.caps.declared:
             names = join_words(dict.fromkeys(name for _, name in model.caps.declared))
-            raised = f"; to leave room for recovery, the search lets {names} go {result.more} higher"
+            raised = f"; the bound on {names} is raised by {result.more} to leave room for recovery"
         if isinstance(result, RecoversResult) and result.extra_capacity:
             raised += f"; channels now hold {result.extra_capacity} more"
         lines.insert(run.stabilizes_after, f"(no faults from here on{gone}{raised})")
-    lines.append(f"blocked by {join_words(run.bounds, 'or')}: {run.blocked or 'a later step'}")
+    blocked = f"the next step ({run.blocked})" if run.blocked else "a later step"
+    lines.append(f"{blocked} would exceed the bound {join_words(run.bounds, 'or')}")
     if isinstance(result, LeadsToResult) and result.rebased:
-        lines.append(f"(the bound on {join_words(result.rebased)} limits the highest value minus the lowest)")
-    heading = f"{result.claim.name}, {describe_sizes(model)}: this run reaches a bound before the goal"
+        lines.append(f"(the bound limits the gap between the highest and the lowest {join_words(result.rebased)})")
+    heading = f"with {describe_sizes(model)}, a bound cuts this run short before it satisfies {result.claim.name}"
     # The section drops repeated entries, and the numbers keep equal steps distinct.
     yield from format_section("Blocked run", [heading, *lines])
 
@@ -81,8 +82,9 @@ def _suggest_for_runaway(result: LeadsToResult, run: BlockedRun) -> Iterator[str
     assumes_recovery = any(promise.what is ActionClass.RECOVERY for promise in result.fairness.promises)
     if run.has_lasting_fault and not assumes_recovery:
         yield (
-            "In this run, a crashed process stays down or a partition never heals. "
-            "To assume that such faults always end, add `weak recovery` to the spec's `fairness` line."
+            "This run ends with a partition or a crashed process, and the fairness assumptions allow that to last "
+            "forever. To assume that partitions heal and processes restart, add `weak recovery` to the spec's "
+            "`fairness` line."
         )
     goal = show(result.claim.then)
     yield f"To check that the goal always remains reachable, use `recovers {result.claim.name}: {goal}` instead."

@@ -164,7 +164,7 @@ def _format_rows(
     room = max(COLUMNS - len(LIVENESS) - 2 - result_columns, MIN_LABEL_COLUMNS)
     rows = [["", "", *titles] for titles in header]
     if any(quote_description(protocol, name) for name in properties.keys() - named):
-        rows[-1][1] = "property (--verbose adds names)"
+        rows[-1][1] = 'property name or "description"'
     for group in GROUPS:
         members = [result for result in properties.values() if classify(result) == group]
         members.sort(key=lambda result: (result.kind == STANDARD) == (result.name == FAILURE))

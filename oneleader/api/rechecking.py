@@ -82,7 +82,7 @@ def recheck(
 
     def report_size(size: SizeCheckResult) -> None:
         if size.obligations:
-            refutations = f", {size.refutations} refutations checked" if size.refutations else ""
+            refutations = f", {size.refutations} SAT proofs verified" if size.refutations else ""
             progress(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed{refutations}")
 
     solving = Cvc5Options(query_seconds, SOLVER_PROCESSES, None if proofs is None else Path(proofs))

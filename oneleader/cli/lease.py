@@ -201,7 +201,7 @@ def _escape(text: str) -> str:
 def _print_trace(analysis: Analysis) -> None:
     if analysis.trace is not None:
         spec = analysis.trace.model.protocol.name
-        print(f"This run leads to split brain in {spec}, a model of the library and its server.")
-        print("The verdict and its cause are below the chart.\n")
+        print(f"The chart shows split brain in {spec}, a model of the election library and its server.")
+        print("The variables and timers are those of the model. The verdict and its cause are below the chart.\n")
         show_trace(analysis.trace, CHART)
         print()

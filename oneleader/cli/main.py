@@ -139,7 +139,8 @@ app = _SectionedGroup(
     commands=cast("dict[str, click.Command]", _LazyCommands()),
     help="""A model checker, prover and code generator for leader election.
 
-    Exit status: 0 holds within bounds or proved, 1 violated, 2 bad input, 3 unknown, 130 interrupted.""",
+    The exit status is 0 if the properties are proved or hold within the bounds, 1 if one is violated, 2 for bad input,
+    3 if the result is unknown, and 130 if the command is interrupted.""",
     epilog="""\b
 Examples:
   oneleader check vote_forgotten    show how a forgotten vote elects two leaders

@@ -121,7 +121,7 @@ def _report_and_exit(
             proved = (
                 f"{counted.obligations} obligations were rebuilt from the spec and proved by {rechecked.found.solver}"
             )
-            print(f"  {proved}" + (f"; {counted.refutations} refutations checked" if counted.refutations else ""))
+            print(f"  {proved}" + (f"; {counted.refutations} SAT proofs verified" if counted.refutations else ""))
             for line in rechecked.found.method:
                 print(f"  {sanitize_line(line)}")
         if not errors and not unconfirmed and not is_this_build(received.report.made_by):

@@ -94,7 +94,7 @@ class CertificateVerdict:
     def method(self) -> tuple[str, ...]:
         """The sentences that explain how an accepted certificate was verified."""
         if self.matches_stored:
-            return ("The certificate's files match their checksums, and its obligations equal the rebuilt ones.",)
+            return ("The certificate's files match their checksums, and its stored obligations match the spec.",)
         return (
             "The certificate's files match their checksums. The verdict depends only on the rebuilt obligations.",
             f"NOT verified: the stored obligations, which differ from this version's. Their author: {self.made_by}.",

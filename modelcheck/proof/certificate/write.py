@@ -288,7 +288,7 @@ def _build_refutations(
     left_out: dict[str, str] = {}
     if goals:
         conditions = f"{len(goals)} verification conditions"
-        notify(f"{size.description}: building SAT proofs of {conditions} for the certificate")
+        notify(f"{size.description}: splitting the obligations into {conditions} for the certificate")
     named = {name: (title, obligation) for name, title, obligation in goals}
     about = "a refutation", setting, proof.clauses, size.uses, contents.clauses
     results = map_forked(

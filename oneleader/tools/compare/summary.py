@@ -142,7 +142,7 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         ["zone is down", *(_describe_outcome(zone.loss) for zone in zones)],
         ["zone is cut off", *(_describe_outcome(zone.isolation) for zone in zones)],
         [
-            "write latency as leader",
+            "write latency, mean",
             *(format_time(zone.writes.mean.value) if zone.writes else NOTHING for zone in zones),
         ],
     ]
@@ -160,7 +160,7 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
     yield from wrap(
         f"{verdict} Its availability is {format_availability(placement.availability)} if each zone is up "
         f"{100 * layout.uptime:.10g} % of the time. "
-        f"The write latency assumes round trips of {round_trips} between zones.",
+        f"Each write latency assumes that the leader is in that zone, with round trips of {round_trips} between zones.",
         width,
     )
 

@@ -182,7 +182,7 @@ def _explain_split_brain(settings: Settings, worst: timing.WorstCase) -> Iterato
         yield "an established leader that is cut off stops in time"
     elif worst.stop_after_partition < worst.lease:
         yield "cause: the leader learns late that a renewal succeeded (one lost reply is enough), and is then cut off"
-        yield "a partition alone is not enough: if the last renewal was answered promptly, the leader stops in time"
+        yield "a partition alone cannot cause this: if the last renewal was answered promptly, the leader stops in time"
     else:
         yield "cause: a leader that is cut off can still be active when its lease expires"
         if settings.retry < SECOND:

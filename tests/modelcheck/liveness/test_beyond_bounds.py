@@ -236,7 +236,8 @@ def test_leads_to_rejects_lasso_that_an_old_message_would_end() -> None:
 def test_summary_names_the_bound_that_reaches_the_goal() -> None:
     text = COUNT.replace("GOAL", ">= 6")
     summary = summarize(text)
-    assert "3. node1: action more (count 2 -> 3) blocked by count <= 3: node1: action more" in summary
+    assert "3. node1: action more (count 2 -> 3) the next step" in summary
+    assert "the next step (node1: action more) would exceed the bound count <= 3" in summary
     assert "the goal of high is reachable with `count <= 6`" in summary
     assert summarize(text, "1 node, count <= 6").endswith("holds within bounds")
 
@@ -260,7 +261,7 @@ def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
 def test_summary_explains_unbounded_gap_between_terms() -> None:
     summary = summarize((CASES / "prio.elect").read_text(encoding="utf-8"), fairness=RECOVERY)
     assert summary.count("Blocked run:") == summary.count("unlikely to decide eventually_leader") == 1
-    assert "the bound on epoch limits the highest value minus the lowest" in summary
+    assert "the bound limits the gap between the highest and the lowest epoch" in summary
 
 
 def test_summary_lists_skipped_given_values_once() -> None:

@@ -54,7 +54,7 @@ def test_certificate_with_the_wording_of_another_version_is_rejected(tmp_path: P
 def test_format_2_report_holds(html: str, tmp_path: Path) -> None:
     status, output = check_report(html, tmp_path)
     assert status == 0, output
-    assert "refutations checked" not in output
+    assert "SAT proofs verified" not in output
 
 
 def test_report_header_names_the_spec_file(html: str) -> None:
