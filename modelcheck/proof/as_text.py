@@ -222,8 +222,18 @@ def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
     if proof.proved:
         general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
         recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
-        return f"{name}: proved safe for {_join_sizes(general) or proved}" + (f"; {recovery}" if recovery else "")
+        safety = _summarize_safety(proof, _join_sizes(general) or proved)
+        return f"{name}: proved {safety}" + (f"; {recovery}" if recovery else "")
     return f"{name}: unknown" + (f" for {unknown} (proved for {proved})" if proved else "")
+
+
+def _summarize_safety(proof: Proof, sizes: str) -> str:
+    """Say what is proved. That need not make the spec safe, because it may leave out a property or some faults."""
+    names = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
+    if names <= {FAILURE}:
+        return f"free of runtime errors for {sizes} (the spec has no safety property)"
+    excluded = format_fault_kinds(frozenset(kind for part in proof.beside for kind in part.without))
+    return f"the safety properties for {sizes}" + (f" (some of them without {excluded})" if excluded else "")
 
 
 def _join_sizes(descriptions: Sequence[str]) -> str:

@@ -114,7 +114,7 @@ def test_inferred_proof_rechecks_and_its_spec_is_reusable(tmp_path: Path) -> Non
     spec, folder = str(ROOT / "spec" / "protocols" / "raft.elect"), str(tmp_path / "certificate")
     found = run("prove", spec, "--sizes", "any", "--out", folder, "--quiet")
     assert found.returncode == 0, found.stdout + found.stderr
-    assert "raft: proved safe for any number of nodes" in found.stdout
+    assert "raft: proved the safety properties for any number of nodes" in found.stdout
     rechecked = run("recheck", folder, spec)
     assert rechecked.returncode == 0, rechecked.stdout + rechecked.stderr
     assert "raft: the certificate holds" in rechecked.stdout

@@ -159,7 +159,7 @@ def test_check_states_the_condition_of_fair_delivery(tmp_path: Path) -> None:
         encoding="utf-8",
     )
     result = run_cli("check", spec)
-    assert result.returncode == VIOLATED  # Every message is lost, so the run must not be said to deliver them all.
+    assert result.returncode == VIOLATED  # The counterexample loses every message.
     assert "assumptions: messages that stay deliverable eventually arrive" in unwrap(result.stdout)
 
 
@@ -194,10 +194,27 @@ def test_prove_and_recheck_end_with_the_verdict(counter: Path, tmp_path: Path) -
     counter.write_text(COUNTER.replace("count <= 5", "count >= 0"), encoding="utf-8")
     proved = run_cli("prove", counter, "--sizes", "2", "--no-search", "--out", tmp_path / "certificate").stdout
     assert "which need `oneleader check`: counted" in unwrap(proved)
-    assert proved.endswith("counter: proved safe for 2 nodes; 1 recovery claim proved for 2 nodes\n")
+    assert proved.endswith("counter: proved the safety properties for 2 nodes; 1 recovery claim proved for 2 nodes\n")
     rechecked = run_cli("recheck", tmp_path / "certificate").stdout
     assert "which need `oneleader check`: counted" in unwrap(rechecked).partition("Not claimed:")[2]
     assert rechecked.endswith("counter: the certificate holds\n")
+
+
+@pytest.mark.parametrize(
+    ("declaration", "verdict"),
+    [
+        ("", "proved free of runtime errors for 2 nodes (the spec has no safety property)"),
+        (
+            "faults: restart\nsafety natural without restart: count >= 0",
+            "proved the safety properties for 2 nodes (some of them without restart)",
+        ),
+    ],
+)
+def test_prove_qualifies_its_verdict(counter: Path, declaration: str, verdict: str) -> None:
+    counter.write_text(COUNTER.replace("safety small: count <= 5", declaration), encoding="utf-8")
+    result = run_cli("prove", counter, "--sizes", "2", "--no-search")
+    assert result.returncode == HOLDS
+    assert result.stdout.splitlines()[-1].startswith(f"counter: {verdict}")
 
 
 def test_prove_names_the_sizes_that_are_unknown(tmp_path: Path) -> None:

@@ -68,6 +68,8 @@ def test_goal_that_is_proved_for_some_sizes_stays_undecided(tmp_path):
     result = api.prove(api.parse(ONLY_THREE, "only3"), sizes=[3, 4], search=False)
     assert result.to_json()["recovery"] == [{"goal": "finishes", "size": "3"}]
     assert "finishes" in result.not_decided
-    assert result.summarize()[-1].endswith("proved safe for 3 and 4 nodes; 1 recovery claim proved for 3 nodes")
+    assert result.summarize()[-1].endswith(
+        "for 3 and 4 nodes (the spec has no safety property); 1 recovery claim proved for 3 nodes"
+    )
     result.write_certificate(tmp_path / "proof")
     assert "finishes" in api.recheck(tmp_path / "proof").not_decided
