@@ -25,7 +25,7 @@ SOME = "a fair run never reaches the goal"
 VACUOUS = "the premise (left of `~>`) is never true"
 UNFAIR = "no run within the bounds satisfies the fairness assumption"
 HELD_UP = "a run can reach a timelock, a state in which time cannot advance"
-STOPS_SHORT = "a run hits a bound before it reaches the goal"
+STOPS_SHORT = "before it reaches the goal, a run hits a bound"
 
 
 @dataclass(frozen=True)
