@@ -3,7 +3,7 @@
     python -m bench.generality [SEED ...] [--half held-out] [--count 150] [--save FILE] [--shown FILE] [--document]
 
 Each seed selects an election, one to four rewrites from `bench.rewrites`, and sometimes a mutation. Even seeds are for
-developing the prover. Odd seeds are held out, and only they are reported.
+developing the prover. Odd seeds above 119 are held out, and only they are reported.
 """
 
 from __future__ import annotations
@@ -33,6 +33,8 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
 COMMAND = "python -m bench.generality"
+FIRST_HELD_OUT_SEED = 121
+"""The lower odd seeds were used to develop the prover."""
 PAGE = RESULTS / "generality.md"
 ELECTIONS = (
     Election("spec/protocols/raft.elect"),
@@ -145,7 +147,8 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
     parser.add_argument("--document", action="store_true", help="write the table into the results page")
     options = parser.parse_args(arguments)
-    seeds = options.seeds or range(options.half == "held-out", 2 * options.count, 2)
+    first = FIRST_HELD_OUT_SEED if options.half == "held-out" else 0
+    seeds = options.seeds or range(first, first + 2 * options.count, 2)
     if options.print:
         notify("\n".join(generate_variant(seed).text for seed in seeds))
         return 0
