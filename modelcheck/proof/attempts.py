@@ -100,8 +100,8 @@ class Attempts:
             lacking=invariant.gap,
         )
         # A complete failure on a weaker network says nothing about the requested one.
-        is_relevant = assumptions == self.assumptions or _count_proved(proof) > 0
-        if is_relevant and (self.best is None or _count_proved(proof) >= _count_proved(self.best)):
+        is_relevant = assumptions == self.assumptions or count_proved_sizes(proof) > 0
+        if is_relevant and (self.best is None or count_proved_sizes(proof) >= count_proved_sizes(self.best)):
             self.best = proof
         return proof
 
@@ -112,13 +112,13 @@ class Attempts:
             self.notify(description)
 
 
-def _count_proved(proof: Proof) -> int:
+def count_proved_sizes(proof: Proof) -> int:
     return sum(size.proved for size in proof.sizes)
 
 
 def is_best_possible(proof: Proof) -> bool:
     """Return whether some size is proved and all others are unsupported, so that no other invariant could do better."""
-    return _count_proved(proof) > 0 and all(size.proved or size.refused for size in proof.sizes)
+    return count_proved_sizes(proof) > 0 and all(size.proved or size.refused for size in proof.sizes)
 
 
 def make_setting(protocol: Protocol, size: int | None, assumptions: Assumptions) -> Setting:

@@ -6,6 +6,7 @@ and discharges the obligations that are generated from that text.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from itertools import chain
 
@@ -94,11 +95,15 @@ def prove(protocol: Protocol, wanted: ProofOptions, notify: Tell) -> Proof:
 
 
 def prove_from_stored(
-    protocol: Protocol, wanted: ProofOptions, notify: Tell, previous: tuple[ClauseDeclaration, ...] = ()
+    protocol: Protocol,
+    wanted: ProofOptions,
+    notify: Tell,
+    previous: tuple[ClauseDeclaration, ...] = (),
+    on_partial: Callable[[Proof], None] = lambda _: None,
 ) -> Proof | None:
     """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
 
-    Raises MissingSolverError.
+    `on_partial` receives each proof that leaves a size open. Raises MissingSolverError.
     """
     assumptions = resolve_assumptions(protocol, wanted.network, wanted.faults)
     has_own_invariant = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
@@ -110,8 +115,10 @@ def prove_from_stored(
         notify(f"checking whether the invariant saved from {origin} is inductive")
         if _is_own_invariant_inductive(extended, wanted, assumptions, ()):
             proof = _prove_with_own_clauses(extended, wanted, assumptions, notify, ())
+            proof = replace(proof, original=protocol, found=clauses)
             if is_best_possible(proof):
-                return replace(proof, original=protocol, found=clauses)
+                return proof
+            on_partial(proof)
     return None
 
 

@@ -17,6 +17,7 @@ from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.checkpoint.result_cache import is_keeping
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof.as_text import describe_proof
+from oneleader.modelcheck.proof.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
@@ -214,6 +215,7 @@ def _prove_or_refute(
 
     # A resumed proof must repeat the steps of the interrupted one.
     reuse = use_stored and is_reuse_enabled() and not is_keeping()
+    partial_proofs: list[Proof] = []
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
@@ -221,7 +223,7 @@ def _prove_or_refute(
         if wrong is None and use_stored:
             require_solvers()
             previous = load_previous_invariant(protocol) if reuse else ()
-            stored = prove_from_stored(protocol, wanted, progress, previous)
+            stored = prove_from_stored(protocol, wanted, progress, previous, partial_proofs.append)
             is_reused = stored is not None and stored.found == previous
             proof = None if stored is None else add_recovery(stored, wanted, progress)
         # The answer must not depend on an earlier run, so its invariant replaces only the search.
@@ -245,6 +247,8 @@ def _prove_or_refute(
 
     require_solvers()
     proof = prove_sizes(protocol, replace(wanted, is_wrong=is_wrong), progress)
+    if proof.was_out_of_time:
+        proof = replace(max([proof, *partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = add_recovery(proof, wanted, progress)
         if reuse and proof.found:

@@ -61,3 +61,11 @@ def test_previous_invariant_does_not_skip_the_later_checks():
     spec = SPEC + "safety few: size({n in node if n.third}) <= 3\ncheck larger: 4 nodes\n"
     save_invariant(api.parse(spec), "invariant saved: (third implies second) and (second implies first)\n")
     assert prove(spec)[:2] == ("violated", True)
+
+
+def test_sizes_that_the_previous_invariant_proves_survive_a_search_that_runs_out_of_time():
+    assert prove(SPEC)[0] == "proved"
+    broken_above_three = SPEC.replace("action two if first:", "action two if first or size(node) > 3:")
+    result = api.prove(api.parse(broken_above_three), sizes=[3, 4], search_seconds=1e-9)
+    assert result.answer != "proved"
+    assert [size.proved for size in result.proof.sizes] == [True, False]
