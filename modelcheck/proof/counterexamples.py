@@ -29,6 +29,8 @@ PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
 UNSUPPORTED_SECONDS = 10.0
 """The time spent looking for a counterexample when the only obstacle is a size that the encoding does not support."""
+MIN_CTI_SECONDS = 3.0
+"""The time for drawing a counterexample to induction, even if the searches have used up theirs."""
 CTI_SIZE = 3
 """The size at which to look for a counterexample to induction if no fixed size was requested."""
 BMC_DEPTH = 8
@@ -51,11 +53,16 @@ class ProofFailure:
 
 def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
     """Return the best explanation for a failed proof that is found within the time limit."""
-    with suppress(DeadlineExceededError), enforce_deadline(_counterexample_deadline(proof, wanted)):
+    deadline = _counterexample_deadline(proof, wanted)
+    with suppress(DeadlineExceededError), enforce_deadline(deadline):
         # The proof may assume a weaker network, on which a violation would not refute the spec.
         requested = replace(proof, network=resolve_assumptions(proof.original, wanted.network, wanted.faults).network)
         seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, wanted.search_seconds)
-        return _find_violation(requested, wanted.sizes, seconds, notify) or _find_cti(proof)
+        if violation := _find_violation(requested, wanted.sizes, seconds, notify):
+            return violation
+    extended = Deadline(max(deadline.at, deadline_after(MIN_CTI_SECONDS).at))
+    with suppress(DeadlineExceededError), enforce_deadline(extended):
+        return _find_cti(proof)
     return None
 
 

@@ -189,7 +189,8 @@ def _run_searches(attempts: Attempts) -> Proof | None:
 def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...]) -> Proof:
     """Return the best partial proof once the search has run out of time, without starting any long work."""
     protocol, wanted, assumptions, notify = attempts.protocol, attempts.wanted, attempts.assumptions, attempts.notify
-    if attempts.best is not None and any(size.proved for size in attempts.best.sizes):
+    # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
+    if attempts.best is not None and any(size.proved or _is_refuted(size) for size in attempts.best.sizes):
         return replace(attempts.best, was_out_of_time=True)
     try:
         with enforce_deadline(wanted.until.extend(GRACE_SECONDS + FALLBACK_SECONDS)):
@@ -202,6 +203,10 @@ def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...]) -> Proof:
         network, faults, without = assumptions.network, assumptions.faults, assumptions.without
         proof = Proof(protocol, protocol, (), (), sizes, z3_version(), network, faults, unproved, without)
         return replace(proof, was_out_of_time=True)
+
+
+def _is_refuted(size: SizeProof) -> bool:
+    return any(obligation.answer == "sat" for obligation in size.answers)
 
 
 def _is_own_invariant_inductive(

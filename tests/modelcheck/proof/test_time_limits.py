@@ -7,14 +7,17 @@ from types import SimpleNamespace
 import pytest
 from pysat.examples.genhard import PHP
 
-from oneleader.modelcheck.proof import attempts, searches
+from oneleader import api
+from oneleader.modelcheck.proof import attempts, counterexamples, searches
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
+from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
+from tests.modelcheck.proof.test_previous_invariant import SPEC as STAGES
 
 
 @pytest.mark.parametrize("solver_name", ["glucose4", "cadical153"])
@@ -53,3 +56,17 @@ def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=2.0), lambda _: None)
     assert proof.was_out_of_time
     assert not proof.proved
+
+
+def test_refuted_invariant_is_explained_after_the_search_time_is_over(monkeypatch):
+    def propose_and_run_out_of_time(attempts):
+        attempts.prove(ProposedInvariant((), ("in_order",)), attempts.assumptions, 60.0)
+        raise DeadlineExceededError
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", propose_and_run_out_of_time)
+    monkeypatch.setattr(counterexamples, "MIN_CTI_SECONDS", 600.0)
+    options = ProofOptions((2,), search_deadline=deadline_after(-10.0))
+    proof = prove(api.parse(STAGES), options, lambda _: None)
+    failure = counterexamples.explain_failed_proof(proof, options, lambda _: None)
+    assert proof.was_out_of_time
+    assert (failure.is_real, len(failure.trace)) == (False, 1)
