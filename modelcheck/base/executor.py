@@ -78,7 +78,16 @@ def process_pool(
                 assert worker.pid is not None
                 with suppress(ProcessLookupError):
                     os.kill(worker.pid, stop_signal)
+            _close_result_writer(executor)
             executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
+
+
+def _close_result_writer(executor: ProcessPoolExecutor) -> None:
+    """Close this process's end of the pipe on which the workers send results.
+
+    A worker may be killed in the middle of a result. The executor waits for the rest as long as any writer is open."""
+    results: Any = executor._result_queue
+    results._writer.close()
 
 
 def _start_worker(initializer: Callable[..., None] | None, arguments: tuple[object, ...]) -> None:

@@ -1,6 +1,7 @@
 """The shared process pool returns results in order, and never leaves a worker behind."""
 
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -57,3 +58,18 @@ def test_map_yields_results_without_scheduling_every_call(monkeypatch):
     monkeypatch.setattr(executor, "MAX_SCHEDULED_CALLS", 4)
     with process_pool(2) as pool:
         assert list(islice(pool.map(abs, count()), 20)) == list(range(20))
+
+
+def write_part_of_a_result(results: int, signal_when_written: int) -> None:
+    os.write(results, (1000).to_bytes(4, "big"))
+    os.write(signal_when_written, b"x")
+    signal.pause()
+
+
+@pytest.mark.timeout(60)
+def test_pool_ends_while_a_worker_is_sending_its_result():
+    reader, writer = os.pipe()
+    with os.fdopen(reader, "rb") as written, os.fdopen(writer, "wb"), process_pool(1) as pool:
+        future = pool.submit(write_part_of_a_result, pool._executor._result_queue._writer.fileno(), writer)
+        assert written.read(1) == b"x"
+    assert isinstance(future.exception(), BrokenProcessPool)
