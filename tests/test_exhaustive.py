@@ -47,7 +47,6 @@ DEFAULTS = {
     "modelcheck.analysis.shiftable_numbers._read": "numbers in other expressions are taken to be fixed, which is safe",
     "modelcheck.analysis.shiftable_numbers.sum_offsets.added": "walks a tree, and looks for a few kinds of nodes",
     "modelcheck.native.enabled_messages._mask": "other conditions are asked of each message by itself",
-    "modelcheck.proof.inference.cone_of_influence": "it says what to look at first, and all else is looked at later",
     "modelcheck.proof.inference.printing": "what has no wording of its own is shown as a spec would write it",
     "modelcheck.upgrades.renaming": "walks a tree, and renames a few kinds of nodes",
     "modelcheck.upgrades.merge_specs._widen_types": "only these name an enumeration",
