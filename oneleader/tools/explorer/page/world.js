@@ -47,9 +47,10 @@ export function world(form, summary, changed) {
     }
 
     function tell() {
-        const described = parts(now.faults || own.faults).map((fault) => descriptions[fault] ?? fault).join(", ") || "none";
-        const said = [within || now.within || form.within.placeholder, now.network || own.network, `faults: ${described}`];
-        summary.textContent = said.filter(Boolean).join(" · ");
+        const sizes = within || now.within || form.within.placeholder;
+        const faultTexts = parts(now.faults || own.faults).map((fault) => descriptions[fault] ?? fault);
+        const settings = [sizes, now.network || own.network, `faults: ${faultTexts.join(", ") || "none"}`];
+        summary.textContent = settings.filter(Boolean).join(" · ");
     }
 
     form.addEventListener("submit", (event) => event.preventDefault());
