@@ -17,10 +17,10 @@ from oneleader.modelcheck.liveness.model_preparation import expressions_of
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
-from oneleader.modelcheck.native.emit import emit
-from oneleader.modelcheck.native.emit_context import Goals
+from oneleader.modelcheck.native.emit import emit, emit_shared
+from oneleader.modelcheck.native.emit_context import Goals, LivenessCheck
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
-from oneleader.modelcheck.native.precompile import prepare, take_prepared
+from oneleader.modelcheck.native.precompile import is_prepared, prepare, take_prepared
 from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_tier
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Property
@@ -111,26 +111,31 @@ def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits:
     return take_prepared(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
 
 
-def precompile_model(model: Model, claim: Property, wanted: frozenset[str], *, expect_long_search: bool) -> None:
-    """Do the work of a later `compute_liveness_reductions` without a time limit, and start the build that
-    `compile_with_goals` will need.
-
-    Raises UnsupportedModelError or CompilerNotFoundError."""
+def prepare_liveness_check(model: Model, claim: Property, wanted: frozenset[str]) -> LivenessCheck:
+    """Do the work of a later `compute_liveness_reductions` without a time limit, and return the resulting check."""
     reductions = prepare(
         ("liveness reductions", (model, wanted, 0.0)), lambda: compute_liveness_reductions(model, wanted, Limits())
     )
-    request = model, reductions, goals_of(claim)
-    emitted = prepare(("liveness program", request), lambda: emit(*request))
-    precompile_tier(plan_tiers(emitted.program, QUICKLY_COMPILED), expect_long_search=expect_long_search)
+    return LivenessCheck(model, reductions, goals_of(claim))
+
+
+def precompile_checks(checks: Sequence[LivenessCheck], *, expect_long_search: bool) -> None:
+    """Start the build that `compile_with_goals` will need for checks that can share a program.
+
+    Raises UnsupportedModelError or CompilerNotFoundError."""
+    new_checks = [check for check in checks if not is_prepared(check)]
+    new_sources = iter(emit_shared(new_checks) if new_checks else ())
+    programs = dict.fromkeys(prepare(check, new_sources.__next__).program for check in checks)
+    for program in programs:
+        precompile_tier(plan_tiers(program, QUICKLY_COMPILED), expect_long_search=expect_long_search)
 
 
 def compile_with_goals(model: Model, goals: Goals, reductions: Reductions) -> CompiledModel:
     """Compile a prepared model. Raises UnsupportedModelError, CompilerNotFoundError or CompilationError."""
-    request = model, reductions, goals
-    emitted = take_prepared(("liveness program", request), lambda: emit(*request))
+    emitted = take_prepared(LivenessCheck(model, reductions, goals), lambda: emit(model, reductions, goals))
     library, optimizer = load_tiered(plan_tiers(emitted.program, QUICKLY_COMPILED))
     words = POINTER(c_uint64)
-    library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int]
+    library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int, ctypes.c_int]
     library.graph_new.restype = c_void_p
     library.graph_leave.argtypes, library.graph_leave.restype = [c_void_p, ctypes.c_int], None
     for name in ("free", "cancel", "lose_messages"):
@@ -331,7 +336,7 @@ def open_graph(
     """
     options = SearchOptions(limits.memory_bytes, limits.seconds, 1, 0, 0, 0)
     mode = REBASE_DROPPING_STALE if drop_stale else int(rebasing)
-    handle = c_void_p(of.core.graph_new(byref(options), int(symmetric), mode))
+    handle = c_void_p(of.core.graph_new(byref(options), of.explorer.emitted.property_index, int(symmetric), mode))
     if handle.value is None:
         raise MemoryError("not enough memory to start the search")
     try:

@@ -6,8 +6,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.property_visibility import compute_read_set
+from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.expressions import Context, emit_expression
+from oneleader.modelcheck.native.property_switch import emit_property_switch
 from oneleader.modelcheck.native.reduce import compute_dead_message_masks
 from oneleader.modelcheck.native.rows import block_masks, emit_mask
 from oneleader.modelcheck.semantics.model import Model
@@ -66,9 +68,8 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
 
 
 def _emit_finish_call(e: EmitContext, index: int) -> str:
-    return (
-        f"    const int seen = {_emit_seen(e, index)};\n{_forget(e, index)}    finish(w, from, rows, step, seen);\n}}"
-    )
+    forget = emit_property_switch([_forget(e, index, reductions) for reductions in e.reductions_by_property])
+    return f"    const int seen = {_emit_seen(e, index)};\n{forget}    finish(w, from, rows, step, seen);\n}}"
 
 
 def _leaving(e: EmitContext) -> str:
@@ -132,14 +133,14 @@ def _visible_masks(e: EmitContext, index: int) -> list[tuple[int, int]]:
     return list(enumerate(masks))
 
 
-def _forget(e: EmitContext, index: int) -> str:
+def _forget(e: EmitContext, index: int, reductions: Reductions) -> str:
     """Return C code that drops dead messages if the step may have changed which ones are dead.
 
     That happens only if the acting process sent a message, or changed a variable that the analysis depends on.
     """
     row = e.row(index, "me", "{}")
     masks = [
-        word_mask for word_mask in enumerate(compute_dead_message_masks(e.layout, e.reductions, index)) if word_mask[1]
+        word_mask for word_mask in enumerate(compute_dead_message_masks(e.layout, reductions, index)) if word_mask[1]
     ]
     return f"    if {_emit_differs(row, masks)}\n        forget(rows);\n" if masks else ""
 

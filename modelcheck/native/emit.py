@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native import fingerprints
 from oneleader.modelcheck.native.canonical import emit_canonical
 from oneleader.modelcheck.native.checks import check, emit_commit_functions
-from oneleader.modelcheck.native.emit_context import EmitContext, Goals
+from oneleader.modelcheck.native.emit_context import EmitContext, Goals, LivenessCheck
 from oneleader.modelcheck.native.goals import emit_definitions, emit_goal_functions
 from oneleader.modelcheck.native.handlers import Bounds, Emitter, bounds_of, emit_event_function
 from oneleader.modelcheck.native.network import emit_drop_undeliverable, emit_link_helpers, emit_partition_helpers
@@ -43,6 +43,8 @@ class ModelSource:
     reductions: Reductions
     start: Successor
     """The initial step."""
+    property_index: int = 0
+    """The value of `model_property` that selects this model's liveness property in the program."""
 
     @property
     def text(self) -> str:
@@ -54,13 +56,16 @@ class ModelSource:
         return replace(self, program=self.program.extend(*sources))
 
 
-def emit(model: Model, reduced: Reductions, goals: Goals | None = None) -> ModelSource:
+def emit(
+    model: Model, reduced: Reductions, goals: Goals | None = None, other_checks: tuple[LivenessCheck, ...] = ()
+) -> ModelSource:
     """Translate a model to a C program.
 
     Args:
         model: The model to translate.
         reduced: The reductions to apply.
         goals: The goals of a liveness check. If given, the program includes `liveness.c`.
+        other_checks: The further liveness checks to include. See `emit_shared`.
 
     Raises:
         UnsupportedModelError: A packed state cannot represent the model, or initialization fails or exceeds a bound.
@@ -70,7 +75,7 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None) -> Model
     start = take_initial_step(model)
     if start.state is None or start.beyond is not None:
         raise UnsupportedModelError("initialization fails or exceeds a bound")
-    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reduced, goals)
+    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reduced, goals, other_checks)
     if not reduced.partial_order:
         return ModelSource(
             assemble_program(emission, start.state), layout, emission.properties, emission.bounds, reduced, start
@@ -81,6 +86,25 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None) -> Model
     return ModelSource(program, layout, step_properties, emission.bounds, reduced, start)
 
 
+def emit_shared(checks: Sequence[LivenessCheck]) -> list[ModelSource]:
+    """Translate liveness checks that can share a program, and return the source of each.
+
+    Raises UnsupportedModelError.
+    """
+    first, *others = checks
+    assert all(map(first.can_share_program, others))
+    source = emit(first.model, first.reductions, first.goals, tuple(others))
+    return [source] + [
+        replace(
+            source,
+            layout=Layout(check.model, check.reductions.armed),
+            reductions=check.reductions,
+            property_index=index,
+        )
+        for index, check in enumerate(others, start=1)
+    ]
+
+
 def assemble_program(
     emission: EmitContext,
     start: State,
@@ -89,14 +113,15 @@ def assemble_program(
 ) -> Program:
     """Assemble the C program. `events` emits the functions of the events, and `steps` the code that calls them."""
     layout, reduced, goals = emission.layout, emission.reductions, emission.goals
+    by_property = emission.reductions_by_property
     model = [
         *emit_accessors(layout),
         emit_pack_functions(layout),
         *emit_partition_helpers(layout),
         *emit_link_helpers(layout),
         emit_drop_undeliverable(layout),
-        *emit_reductions(layout, reduced),
-        emit_rebase(layout, reduced.epochs, optional=goals is not None),
+        *emit_reductions(layout, by_property),
+        emit_rebase(layout, [item.epochs for item in by_property], optional=goals is not None),
         _emit_canonical(layout, reduced, goals),
         *emit_commit_functions(emission),
         *emit_erase_functions(emission),
@@ -113,7 +138,7 @@ def assemble_program(
     )
     macros = f"#define ROW_WORDS {max(layout.row_words, 1)}\n"
     if goals is not None:
-        macros += emit_definitions(emission, goals)
+        macros += emit_definitions(emission)
     program = Program(dimensions, macros, "\n\n".join(model), has_liveness=goals is not None)
     if reduced.fingerprints is not None:
         program = program.specialize(fingerprints.emit_definitions(layout.words, reduced.fingerprints))

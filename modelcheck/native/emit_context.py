@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import assert_never
 
@@ -33,6 +33,31 @@ class Goals:
 
 
 @dataclass(frozen=True)
+class LivenessCheck:
+    """The goals of one liveness property, and the model and the reductions with which it is checked."""
+
+    model: Model
+    reductions: Reductions
+    goals: Goals
+
+    def can_share_program(self, other: LivenessCheck) -> bool:
+        """Return whether two checks have the same steps, the same packed states and the same symmetry reduction.
+
+        Sharing a program then changes neither a state count nor a counterexample.
+        """
+        return self._shared_part == other._shared_part
+
+    @property
+    def _shared_part(self) -> object:
+        return (
+            self.model.without_properties(),
+            replace(self.reductions, variables=(), messages=(), epochs=(), left_out=()),
+            any(claim.quorum_is_own for claim in self.model.protocol.properties),
+            self.goals.elects,
+        )
+
+
+@dataclass(frozen=True)
 class EmitContext:
     layout: Layout
     bounds: Bounds
@@ -40,6 +65,12 @@ class EmitContext:
     reductions: Reductions
     goals: Goals | None = None
     """The goals, if the program is for a liveness check."""
+    other_checks: tuple[LivenessCheck, ...] = ()
+    """The further liveness checks that the program can run. `model_property` selects them, starting with 1."""
+
+    @property
+    def reductions_by_property(self) -> tuple[Reductions, ...]:
+        return (self.reductions, *(check.reductions for check in self.other_checks))
 
     @property
     def labelled(self) -> bool:

@@ -10,33 +10,31 @@ from oneleader.modelcheck.native.emit_context import EmitContext, Goals
 from oneleader.modelcheck.native.expressions import emit_expression
 from oneleader.modelcheck.native.flags import emit_flag_test, is_able
 from oneleader.modelcheck.native.labels import SORT_BITS, TICK, ActionKind, list_actions
+from oneleader.modelcheck.native.property_switch import emit_property_switch
 from oneleader.modelcheck.native.rows import block_masks
 from oneleader.modelcheck.native.world import emit_erase_call
 from oneleader.spec.environment import Flag, StateLoss
 from oneleader.spec.own_quorum import find_local_quorum
 
 
-def emit_definitions(e: EmitContext, goals: Goals) -> str:
+def emit_definitions(e: EmitContext) -> str:
     """Return the macros that describe the model to `liveness.c`."""
     lines = [
         f"#define MODEL_ACTIONS {len(list_actions(e.layout))}",
-        f"#define MODEL_SUBJECTS {1 if goals.about is None else e.model.size(goals.about)}",
         f"#define MODEL_TICK {e.labels[ActionKind.FAULT, TICK, ''] & (1 << SORT_BITS) - 1}",
     ]
     return "\n".join(lines)
 
 
 def emit_goal_functions(e: EmitContext, goals: Goals) -> str:
-    if goals.elects:
-        cases = _emit_election_goals(e)
-    else:
-        context = replace(e.context("rows"), kind=goals.about)
-        tests = [emit_expression(goal, context) for goal in goals.expressions]
-        cases = "\n".join(f"    case {number}: return !!({test});" for number, test in enumerate(tests))
+    by_property = (goals, *(check.goals for check in e.other_checks))
+    subjects = ", ".join(str(1 if item.about is None else e.model.size(item.about)) for item in by_property)
+    tests = emit_property_switch([_emit_goal_tests(e, item) for item in by_property])
     return (
+        f"static const int model_subjects[] = {{{subjects}}};\n"
         "static int model_holds(const uint64_t *state, uint32_t which, int64_t me)\n{\n"
         "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n    (void)me; (void)rows;\n"
-        f"    switch (which) {{\n{cases}\n    default: return 0;\n    }}\n}}\n\n"
+        f"{tests}\n    return 0;\n}}\n\n"
         "static void model_silenced(const uint64_t *state, uint64_t gone, int phase, uint64_t *out)\n{\n"
         "    uint64_t rows[ROW_WORDS], packed[MODEL_WORDS];\n    unpack(state, rows);\n    (void)gone; (void)phase;\n"
         + "\n".join([*_emit_crash_gone(e, goals), *(_emit_collapse_history(e) if goals.elects else ())])
@@ -50,6 +48,17 @@ def emit_goal_functions(e: EmitContext, goals: Goals) -> str:
         + ("" if goals.elects else "\n".join([*_emit_others_down(e), *_emit_not_minimal_quorum(e)]))
         + "\n    return 0;\n}"
     )
+
+
+def _emit_goal_tests(e: EmitContext, goals: Goals) -> str:
+    """Return a C statement that returns whether goal number `which` holds, if there is such a goal."""
+    if goals.elects:
+        cases = _emit_election_goals(e)
+    else:
+        context = replace(e.context("rows"), kind=goals.about)
+        tests = [emit_expression(goal, context) for goal in goals.expressions]
+        cases = "\n".join(f"    case {number}: return !!({test});" for number, test in enumerate(tests))
+    return f"    switch (which) {{\n{cases}\n    }}"
 
 
 def _clear_messages(e: EmitContext) -> Iterator[str]:

@@ -20,6 +20,7 @@ static void model_canonical(const uint64_t *in, uint64_t *out);
 static int model_phase;
 static uint32_t model_label; /* label of the current step; see modelcheck/native/labels.py */
 static uint32_t model_shifts; /* bit mask of the epochs that the step has shifted */
+static int model_property;  /* which of the program's liveness properties is checked */
 static int model_symmetric = 1; /* whether symmetry reduction is on */
 #define REBASE_DROPPING_STALE 2 /* also drop messages with a number below that of every process */
 static int model_rebasing = 1;  /* whether epochs are shifted: 0, 1 or REBASE_DROPPING_STALE */

@@ -19,8 +19,8 @@ struct model_code {
     void (*canonical)(const uint64_t *in, uint64_t *out);
 #ifdef MODEL_LIVENESS
     uint32_t actions, tick;
-    int subjects;
-    int *phase, *symmetric, *rebasing, *leaving, *levelling;
+    const int *subjects;
+    int *property, *phase, *symmetric, *rebasing, *leaving, *levelling;
     uint32_t *label, *shifts;
     int (*holds)(const uint64_t *state, uint32_t which, int64_t me);
     void (*silenced)(const uint64_t *state, uint64_t gone, int phase, uint64_t *out);

@@ -21,7 +21,8 @@ const struct model_code linked_model = {
 #ifdef MODEL_LIVENESS
     .actions = MODEL_ACTIONS,
     .tick = MODEL_TICK,
-    .subjects = MODEL_SUBJECTS,
+    .subjects = model_subjects,
+    .property = &model_property,
     .phase = &model_phase,
     .symmetric = &model_symmetric,
     .rebasing = &model_rebasing,

@@ -33,7 +33,8 @@ void engine_flush(struct worker *w) { worker_flush(w); }
 #ifdef MODEL_LIVENESS
 #define MODEL_ACTIONS linked_model.actions
 #define MODEL_TICK linked_model.tick
-#define MODEL_SUBJECTS linked_model.subjects
+#define model_subjects linked_model.subjects
+#define model_property (*active_code->property)
 #define model_phase (*active_code->phase)
 #define model_symmetric (*active_code->symmetric)
 #define model_rebasing (*active_code->rebasing)

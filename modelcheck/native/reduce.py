@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import product
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages
 from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.native.property_switch import emit_property_switch
 from oneleader.modelcheck.native.rows import block_masks, get
 from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType, encode
 from oneleader.modelcheck.semantics.model import Name, Packet
@@ -14,16 +15,18 @@ from oneleader.spec.protocol import ProcessKind
 from oneleader.spec.types import EnumType, MapType
 
 
-def emit_reductions(layout: Layout, reductions: Reductions) -> Iterator[str]:
-    """Yield the C functions that apply the reductions.
+def emit_reductions(layout: Layout, by_property: Sequence[Reductions]) -> Iterator[str]:
+    """Yield the C functions that apply the reductions. A program for safety has a single entry in `by_property`.
 
     `settle_KIND(row)` resets the dead variables of a process, `forget(rows)` drops dead messages, and
     `settle_all(rows)` does both for a whole state.
     """
     kinds = layout.model.protocol.kinds
     for index, kind in enumerate(kinds):
-        yield _emit_settle(layout, index, kind, reductions)
-    yield from _emit_forget(layout, reductions.messages)
+        resets = emit_property_switch([_emit_settle(layout, index, kind, active) for active in by_property])
+        yield f"static inline void settle_{kind.name}(uint64_t *row)\n{{\n    (void)row;\n{resets}\n}}"
+    drops = emit_property_switch(["\n".join(_emit_forget(layout, active.messages)) for active in by_property])
+    yield f"static {'' if drops else 'inline '}void forget(uint64_t *rows)\n{{\n    (void)rows;\n{drops}\n}}"
     lines = []
     for index, kind in enumerate(kinds):
         row = f"rows + {layout.offsets[index]} + i * {layout.rows[index].words}"
@@ -32,7 +35,7 @@ def emit_reductions(layout: Layout, reductions: Reductions) -> Iterator[str]:
 
 
 def _emit_settle(layout: Layout, index: int, kind: ProcessKind, active: Reductions) -> str:
-    """Return the C function that resets dead variables. It evaluates all conditions before it changes anything."""
+    """Return C statements that reset dead variables. They evaluate all conditions before they change anything."""
     row = layout.rows[index]
     tests: list[str] = []
     actions: list[str] = []
@@ -51,11 +54,7 @@ def _emit_settle(layout: Layout, index: int, kind: ProcessKind, active: Reductio
         for word, mask, initial in _initial_bits(layout, row.blocks[f"var_{rule.variable}"], kind, rule.variable):
             bits = f"row[{word}] = (row[{word}] & ~UINT64_C({hex(mask)})) | UINT64_C({hex(initial)});"
             actions.append(f"    if ({name}) {bits}")
-    return (
-        f"static inline void settle_{kind.name}(uint64_t *row)\n{{\n    (void)row;\n"
-        + "\n".join([*tests, *actions])
-        + "\n}"
-    )
+    return "\n".join([*tests, *actions])
 
 
 def _initial_bits(layout: Layout, block: Block, kind: ProcessKind, variable: str) -> list[tuple[int, int, int]]:
@@ -75,14 +74,13 @@ def _initial_bits(layout: Layout, block: Block, kind: ProcessKind, variable: str
 
 
 def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> Iterator[str]:
-    """Yield the C function `forget(rows)` and its tables.
+    """Yield the tables and the statements of the C function `forget(rows)`.
 
     A message is dropped only if it is dead for all its receivers, according to every entry in `messages` for their
     process type. For each receiver, a table maps its local state to the masks of the messages that it still needs.
     """
     model = layout.model
     if not any(of.dead for of in messages):
-        yield "static inline void forget(uint64_t *rows) { (void)rows; }"
         return
     senders = [
         (name, word)
@@ -103,20 +101,20 @@ def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> Iterator
                 masks_at = str(table[0])
             else:
                 needs = f"needs_{kind.name}_{receiver.number}" + (f"_{part}" if part else "")
-                yield f"static const uint16_t {needs}[] = {{{', '.join(map(str, table))}}};"
+                yield f"    static const uint16_t {needs}[] = {{{', '.join(map(str, table))}}};"
                 masks_at = f"{needs}[{_emit_local_state_index(layout, index, of, row)}]"
             lines.append(
                 f"    {{ const uint64_t *m = still_needed[{masks_at}]; "
                 f"for (int i = 0; i < {len(senders)}; i++) needed[i] |= m[i]; }}"
             )
     rows = ", ".join("{" + ", ".join(f"UINT64_C({hex(m)})" for m in mask) + "}" for mask in masks)
-    yield f"static const uint64_t still_needed[][{len(senders)}] = {{{rows}}};"
+    yield f"    static const uint64_t still_needed[][{len(senders)}] = {{{rows}}};"
     for number, (sender, word) in enumerate(senders):
         index = model.kind_index[sender.kind]
         position = layout.offsets[index] + sender.number * layout.rows[index].words + word
         bits = _sent_bits(layout, index)[word]
         lines.append(f"    rows[{position}] &= ~UINT64_C({hex(bits)}) | needed[{number}];")
-    yield "static void forget(uint64_t *rows)\n{\n" + "\n".join(lines) + "\n}"
+    yield from lines
 
 
 def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:

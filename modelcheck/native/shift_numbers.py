@@ -5,22 +5,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from math import prod
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
+from oneleader.modelcheck.native.property_switch import emit_property_switch
 from oneleader.modelcheck.native.rows import get, put
 from oneleader.modelcheck.native.state_layout import Block, Layout
 from oneleader.spec.environment import may_be_down
 
 
-def emit_rebase(layout: Layout, epochs: tuple[Epoch, ...], *, optional: bool) -> str:
-    """Return the C function `rebase(rows)`.
+def emit_rebase(layout: Layout, by_property: Sequence[tuple[Epoch, ...]], *, optional: bool) -> str:
+    """Return the C function `rebase(rows)`, given the epochs of each property of the program.
 
     If it is `optional`, `model_rebasing` switches it on and off at run time.
     """
-    body = "\n".join(_emit_epoch_shift(layout, epoch, number, optional=optional) for number, epoch in enumerate(epochs))
-    inline = "" if epochs else "inline "
+    bodies = [
+        "\n".join(_emit_epoch_shift(layout, epoch, number, optional=optional) for number, epoch in enumerate(epochs))
+        for epochs in by_property
+    ]
+    body = emit_property_switch(bodies)
+    inline = "" if body else "inline "
     guard = "    if (!model_rebasing)\n        return;\n" if optional else ""
     return f"static {inline}void rebase(uint64_t *rows)\n{{\n    (void)rows;\n{guard}{body}\n}}"
 
@@ -45,19 +50,16 @@ def _emit_epoch_shift(layout: Layout, epoch: Epoch, number: int, *, optional: bo
     in_flight = list(
         _emit_set_shifts(layout, epoch) if layout.model.network.is_growing_set else _emit_link_shifts(layout, epoch)
     )
-    least.append("    if (!least) goto done_LABEL;")
+    least.append("    if (!least) goto done;")
     if optional and layout.model.network.is_growing_set:
         least += ["    if (model_rebasing == REBASE_DROPPING_STALE) {", *_drop_stale(layout, epoch), "    }"]
     least += [
         *(find_min for find_min, _ in in_flight),
-        "    if (!least || least == UINT64_MAX) goto done_LABEL;",
+        "    if (!least || least == UINT64_MAX) goto done;",
     ]
     shift += [apply_shift for _, apply_shift in in_flight] + [f"    SHIFTED({number});"]
-    name = "_".join("_".join(place) for place in epoch.variables)
-    text = "\n".join(
-        ["    {\n    uint64_t least = UINT64_MAX;", *least, *shift, "done_LABEL: __attribute__((unused));\n    }"]
-    )
-    return text.replace("LABEL", name)
+    opening = "    {\n    __label__ done;\n    uint64_t least = UINT64_MAX;"
+    return "\n".join([opening, *least, *shift, "done: __attribute__((unused));\n    }"])
 
 
 def _strides(layout: Layout, message: str, epoch: Epoch, inner: int) -> list[tuple[int, int]]:
