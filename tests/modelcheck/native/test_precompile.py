@@ -138,10 +138,12 @@ def test_check_analyzes_and_emits_each_model_once(monkeypatch):
         for module in (engines, packed_graph)
         for name in ("compute_reductions", "emit")
     ]
+    shared = count_calls(monkeypatch, packed_graph, "emit_shared")
     verdict = check_raft("2, 3 nodes, term <= 2")
     assert [exploration.answer for exploration in verdict.explorations] == [Answer.HOLDS] * 2
-    assert list(map(len, counts)) == [2, 2, 6, 6]
-    assert len(started) == 7  # all but the first
+    assert list(map(len, counts)) == [2, 2, 6, 0]
+    assert [len(liveness_checks) for (liveness_checks,) in shared] == [2, 1, 2, 1]  # The `recovers` share a library.
+    assert len(started) == 5  # all but the first
 
 
 @pytest.mark.slow
