@@ -14,7 +14,7 @@ from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.recovery.goals import prove_goal
+from oneleader.modelcheck.proof.recovery.goals import is_provable
 from oneleader.modelcheck.proof.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.solvers import MissingSolverError
@@ -39,7 +39,7 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
-        return bool(prove_goal(lambda _: (setting, invariant), claim.name, model.sizes, QUERY_SECONDS))
+        return is_provable(setting, invariant, claim.name, QUERY_SECONDS)
 
     try:
         known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))

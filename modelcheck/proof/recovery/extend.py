@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions
-from oneleader.modelcheck.proof.recovery.goals import prove_goal
+from oneleader.modelcheck.proof.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import (
     QUERY_SECONDS,
     TOKEN_LEMMA,
@@ -73,7 +73,7 @@ def is_election_promising(protocol: Protocol) -> bool:
         lemmas = [lemma for lemma in parse_candidates(setting, about_tokens=True) if lemma.name == TOKEN_LEMMA]
         lemmas += derive_lemmas(quantified, build_invariant(quantified, names), about_tokens=False)
         claims = (*build_invariant(setting, names).claims, *(to_claim(setting, lemma) for lemma in lemmas))
-        return bool(prove_goal(lambda _: (setting, claims), CAN_ELECT_OR_HAS_LEADER, [LEMMA_SIZE], QUERY_SECONDS))
+        return is_provable(setting, claims, CAN_ELECT_OR_HAS_LEADER, QUERY_SECONDS)
     return False
 
 

@@ -10,7 +10,7 @@ from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof, Schedule, Strategy
-from oneleader.modelcheck.proof.recovery.synthesis import synthesize
+from oneleader.modelcheck.proof.recovery.synthesis import minimize, synthesize
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 
 Instantiate = Callable[[int | None], tuple[Setting, Sequence[Claim]]]
@@ -42,14 +42,29 @@ def prove_goal(instantiate: Instantiate, goal: str, sizes: Sequence[int | None],
     return [proofs[size] for size in sizes if size in proofs]
 
 
+def is_provable(setting: Setting, invariant: Sequence[Claim], goal: str, seconds: float) -> bool:
+    """Return whether a goal is proved for one fixed size. This is quicker than `prove_goal`, which shortens proofs."""
+    with suppress(UnprovableError):
+        return _prove_fixed_size(setting, invariant, goal, (), seconds, minimizes=False) is not None
+    return False
+
+
 def _prove_fixed_size(
-    setting: Setting, invariant: Sequence[Claim], goal: str, hints: Sequence[Schedule], seconds: float
+    setting: Setting,
+    invariant: Sequence[Claim],
+    goal: str,
+    hints: Sequence[Schedule],
+    seconds: float,
+    minimizes: bool = True,
 ) -> tuple[Strategy, ...] | None:
     strategies = []
     for side in list_sides(setting, goal):
-        strategy = synthesize(RecoveryObligation(setting, invariant, goal, side), hints, seconds)
+        obligation = RecoveryObligation(setting, invariant, goal, side)
+        strategy = synthesize(obligation, hints, seconds)
         if strategy is None:
             return None
+        if minimizes and strategy.schedules != tuple(hints):  # The hints come from a strategy that was minimized.
+            strategy = minimize(obligation, strategy, seconds)
         strategies.append(strategy)
         hints = strategy.schedules
     return tuple(strategies)

@@ -40,8 +40,7 @@ def synthesize(obligation: RecoveryObligation, hints: Iterable[Schedule], second
     first = Strategy(tuple(hints) or ((),))  # the empty schedule excludes states that already satisfy the goal
     second = replace(first, any_coordinator=True)
     is_different = obligation.list_coordinators(first) != obligation.list_coordinators(second)
-    strategy = _extend(obligation, first, seconds) or (_extend(obligation, second, seconds) if is_different else None)
-    return None if strategy is None else _minimize(obligation, strategy, seconds)
+    return _extend(obligation, first, seconds) or (_extend(obligation, second, seconds) if is_different else None)
 
 
 def is_proved(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> bool:
@@ -75,7 +74,8 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float) 
     return None
 
 
-def _minimize(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> Strategy:
+def minimize(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> Strategy:
+    """Remove the schedules that a proved strategy does not need."""
     for schedule in strategy.schedules[:-1]:
         smaller = replace(strategy, schedules=tuple(other for other in strategy.schedules if other != schedule))
         if is_proved(obligation, smaller, seconds):
