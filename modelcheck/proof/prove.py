@@ -50,7 +50,7 @@ from oneleader.modelcheck.proof.statements import (
     extract_claim_names,
     format_fault_kinds,
 )
-from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
+from oneleader.modelcheck.proof.stored_invariants import is_unedited_template, list_stored_invariants
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
@@ -110,10 +110,14 @@ def prove_from_stored(
     if has_own_invariant or protocol.timed or any(group_by_excluded_faults(protocol, assumptions.faults)):
         return None
     built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
-    for origin, clauses in chain([("the previous proof", previous)] if previous else [], built_in):
+    candidates = chain([("the previous proof", previous)] if previous else [], built_in)
+    # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
+    is_first_inductive = not previous and is_unedited_template(protocol)
+    is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
+    for index, (origin, clauses) in enumerate(candidates):
         extended = append_clauses(protocol, clauses)
         notify(f"checking whether the invariant saved from {origin} is inductive")
-        if _is_own_invariant_inductive(extended, wanted, assumptions, ()):
+        if (index == 0 and is_first_inductive) or _is_own_invariant_inductive(extended, wanted, assumptions, ()):
             proof = _prove_with_own_clauses(extended, wanted, assumptions, notify, ())
             proof = replace(proof, original=protocol, found=clauses)
             if is_best_possible(proof):

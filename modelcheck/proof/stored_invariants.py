@@ -24,6 +24,13 @@ def list_stored_invariants(protocol: Protocol) -> Iterator[tuple[str, tuple[Clau
             yield name, clauses
 
 
+def is_unedited_template(protocol: Protocol) -> bool:
+    """Return whether a spec has exactly the text for which a built-in invariant was stored."""
+    if protocol.name not in TEMPLATES:
+        return False
+    return protocol.source.text == list_builtin_specs(PROTOCOLS)[protocol.name].read_text(encoding="utf-8")
+
+
 def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
     """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
     text = load_entry(_make_key(protocol))
