@@ -33,6 +33,8 @@ class ClaimEvaluator:
         self.setting = setting
         self.model = setting.model
         self.claims = invariant.claims
+        self._trial_order = list(self.claims)
+        """The claims that were false most recently come first, because similar states violate the same claims."""
         self.speller = Grounder(setting)
         self._formulas: dict[str, tuple[Term, tuple[str, ...]]] = {}
         """Each claim's ground formula, and the names of the cells and relations in it."""
@@ -56,7 +58,11 @@ class ClaimEvaluator:
         return self._formula_holds(claim, state)
 
     def has_invariant(self, state: State) -> bool:
-        return all(self.holds(claim, state) for claim in self.claims)
+        for index, claim in enumerate(self._trial_order):
+            if not self.holds(claim, state):
+                self._trial_order.insert(0, self._trial_order.pop(index))
+                return False
+        return True
 
     def find_violated_claim(self, before: State, after: Successor, properties: Sequence[Claim]) -> str | None:
         """Return the name of what a step violates (`failure`, a step property, a clause or a property), or None."""
