@@ -41,7 +41,7 @@ def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, 
         obligations = [item for item in build_size_obligations(setting, clauses) if not _is_implication(item.name)]
         with open_z3_pool(processes) as pool:
             ask = SolverQueue(pool, seconds)
-            futures = [ask(render_obligation(setting, obligation, {}, cache)) for obligation in obligations]
+            futures = [ask(render_obligation(setting, item, {}, cache), reuses_context=True) for item in obligations]
             answers = {answer for future in futures for answer, _ in future.result()[0]}
     except UnprovableError:
         return None

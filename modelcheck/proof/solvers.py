@@ -142,7 +142,8 @@ def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     limited = f"(set-option :timeout {max(int(seconds * 1000), 1)})\n{text}"
     try:
         output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
-        if reuses_context and set(output.split()) == {UNSAT}:  # Discard the context after an error or an interruption.
+        # Discard the context after an error or an interruption.
+        if reuses_context and output and set(output.split()) <= {UNSAT, "sat"}:
             _thread_state.context = context
         return output
     except z3.Z3Exception as problem:  # also raised if the script asks for a core or a model that does not exist

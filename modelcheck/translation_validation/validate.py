@@ -38,13 +38,17 @@ class Difference:
     what: str
 
 
+def _ask_z3(text: str, seconds: float) -> list[SolverResponse]:
+    return z3_answers(text, seconds, reuses_context=True)
+
+
 def find_differences(
     protocol: Protocol,
     texts: Mapping[str, str],
     names: Mapping[str, Names],
     settings: Mapping[int, Setting],
     seconds: float = 10.0,
-    ask: Ask = z3_answers,
+    ask: Ask = _ask_z3,
     runtime: str = "oneleader.runtime",
 ) -> tuple[Difference, ...]:
     """Return the differences between a generated package and its spec. An empty result proves equivalence.

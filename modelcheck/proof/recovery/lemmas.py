@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
+from concurrent.futures import Executor
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
@@ -43,9 +44,10 @@ def derive_lemmas(setting: Setting, invariant: Invariant, *, about_tokens: bool)
     claims = {lemma.name: to_claim(setting, lemma) for lemma in candidates}
     # Recovery proofs ignore clauses about messages, so a lemma that follows only from those is still needed.
     usable = [claim for claim in invariant.claims if not _mentions_messages(setting, claim)]
-    lemmas = _drop_implied(setting, usable, list(claims.values()))
-    lemmas = _run_houdini(setting, invariant, lemmas)
-    names = {lemma.name for lemma in _drop_implied(setting, usable, lemmas, keeps_earlier=True)}
+    with open_z3_pool(1) as pool:
+        lemmas = _drop_implied(pool, setting, usable, list(claims.values()))
+        lemmas = _run_houdini(pool, setting, invariant, lemmas)
+        names = {lemma.name for lemma in _drop_implied(pool, setting, usable, lemmas, keeps_earlier=True)}
     return tuple(lemma for lemma in candidates if lemma.name in names)
 
 
@@ -95,7 +97,7 @@ def _mentions_messages(setting: Setting, claim: Claim) -> bool:
 
 
 def _drop_implied(
-    setting: Setting, known: Sequence[Claim], lemmas: Sequence[Claim], *, keeps_earlier: bool = False
+    pool: Executor, setting: Setting, known: Sequence[Claim], lemmas: Sequence[Claim], *, keeps_earlier: bool = False
 ) -> list[Claim]:
     """Remove the lemmas that follow from the known clauses and, with `keeps_earlier`, from the lemmas before them."""
 
@@ -106,20 +108,20 @@ def _drop_implied(
     texts: dict[object, str] = {}
     for batch in [[lemma] for lemma in lemmas] if keeps_earlier else [list(lemmas)]:
         obligation = Obligation("implied", "the lemma is implied", tuple(hypotheses), None, tuple(map(to_goal, batch)))
-        unproved = _find_unproved(setting, obligation, {lemma.name for lemma in batch}, texts)
+        unproved = _find_unproved(pool, setting, obligation, {lemma.name for lemma in batch}, texts)
         remaining += [lemma for lemma in batch if lemma.name in unproved]
         hypotheses += [goal for goal in obligation.goals if goal.name in unproved]
     return remaining
 
 
-def _run_houdini(setting: Setting, invariant: Invariant, lemmas: list[Claim]) -> list[Claim]:
+def _run_houdini(pool: Executor, setting: Setting, invariant: Invariant, lemmas: list[Claim]) -> list[Claim]:
     """Return the largest subset of the lemmas that is inductive relative to the invariant."""
     texts: dict[object, str] = {}
     while lemmas:
         names = {lemma.name for lemma in lemmas}
         extended = replace(invariant, clauses=(*invariant.clauses, *lemmas))
         for obligation in build_obligations(setting, extended):
-            names -= _find_unproved(setting, obligation, names, texts)
+            names -= _find_unproved(pool, setting, obligation, names, texts)
         if len(names) == len(lemmas):
             break
         lemmas = [lemma for lemma in lemmas if lemma.name in names]
@@ -127,16 +129,14 @@ def _run_houdini(setting: Setting, invariant: Invariant, lemmas: list[Claim]) ->
 
 
 def _find_unproved(
-    setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
+    pool: Executor, setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
 ) -> set[str]:
     """Return the named goals that are not proved. `texts` caches the rendered hypotheses of one setting."""
     goals = [goal.name for goal in obligation.goals if goal.name in names]
     if not goals:
         return set()
-    with open_z3_pool(1) as pool:
-        answers = pool.submit(
-            z3_answers, render_obligation(setting, obligation, {}, texts, only=goals), QUERY_SECONDS
-        ).result()
+    query = render_obligation(setting, obligation, {}, texts, only=goals)
+    answers = pool.submit(z3_answers, query, QUERY_SECONDS, reuses_context=True).result()
     if len(answers) != len(goals):
         return set(goals)
     return {goal for goal, (answer, _) in zip(goals, answers, strict=True) if answer != UNSAT}
