@@ -53,7 +53,7 @@ class Attempts:
 
     Attributes:
         best: The latest of the proofs that cover the most sizes.
-        incomplete: An invariant that does not imply all properties. It explains the failure if no search succeeds.
+        explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
         limits: A description of each limit that kept a search from considering the whole spec.
     """
 
@@ -62,7 +62,7 @@ class Attempts:
     assumptions: Assumptions
     notify: Tell
     best: Proof | None = None
-    incomplete: ProposedInvariant | None = None
+    explain_failure: Callable[[], ProposedInvariant] | None = None
     limits: list[str] = field(default_factory=list)
 
     @property

@@ -5,19 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from oneleader.modelcheck.proof.discharge import Needs
-from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, Claim
-from oneleader.modelcheck.proof.encode.obligations import list_state_goals
-from oneleader.modelcheck.proof.inference.candidates import Candidate
-from oneleader.modelcheck.proof.inference.printing.clause_prose import (
-    ClauseDeclaration,
-    declare_candidate,
-    declare_quorum_lemma,
-    declare_relational_invariant,
-)
-from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
-from oneleader.modelcheck.proof.inference.search import SMALLEST_SIZE, InferenceResult
+from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
+from oneleader.modelcheck.proof.inference.search import Diagnosis, Invariant
 from oneleader.modelcheck.proof.result import InvariantGap
-from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -42,51 +33,30 @@ class ProposedInvariant:
     gap: InvariantGap | None = None
 
 
-def phrase_relational_invariant(
-    protocol: Protocol, invariant: RelationalInvariant, without: frozenset[FaultKind]
-) -> ProposedInvariant:
-    """Name and print the result of the relational search."""
-    return ProposedInvariant(*declare_relational_invariant(protocol, invariant, without))
+def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozenset[FaultKind]) -> ProposedInvariant:
+    """Name and print the result of a search."""
+    declarations: dict[InvariantPart, ClauseDeclaration] = {}
+    for part in invariant.parts:
+        if not isinstance(part, str):
+            declarations[part] = declare_part(protocol, [item.name for item in declarations.values()], part, without)
+
+    def list_names(*parts: InvariantPart) -> tuple[str, ...]:
+        return tuple(item if isinstance(item, str) else declarations[item].name for item in parts)
+
+    needs = {(step, list_names(goal)[0]): list_names(*parts) for (step, goal), parts in invariant.needs.items()}
+    return ProposedInvariant(tuple(declarations.values()), list_names(*invariant.parts), needs)
 
 
-def phrase_houdini_invariant(
-    protocol: Protocol, result: InferenceResult, assumptions: Assumptions
-) -> ProposedInvariant:
-    """Name and print the result of the Houdini search."""
-    printed_clauses: list[ClauseDeclaration] = []
-    names: list[str] = []
-    taken = {p.name for p in protocol.properties}
-    for clause in result.clauses:
-        if isinstance(clause, Claim) and (clause.name in taken or clause.expression is None):
-            if clause.name != LEADERS_ARE_RECORDED:  # This clause is part of every invariant.
-                names.append(clause.name)
-            continue
-        printed = replace(_phrase_clause(protocol, taken, clause), without=assumptions.without)
-        taken.add(printed.name)
-        printed_clauses.append(printed)
-        names.append(printed.name)
-    # Add the unproved properties as clauses, so that the report shows which step violates them.
-    goals = list_state_goals(make_proof_setting(protocol, expand_size(protocol, SMALLEST_SIZE), assumptions))
-    names += [name for name in result.unproved if name not in names and any(goal.name == name for goal in goals)]
-    return ProposedInvariant(tuple(printed_clauses), tuple(names), gap=_describe_gap(protocol, taken, result))
-
-
-def _phrase_clause(protocol: Protocol, taken: set[str], clause: Candidate | Claim) -> ClauseDeclaration:
-    if isinstance(clause, Candidate):
-        return declare_candidate(protocol, taken, clause)
-    assert clause.expression is not None
-    return declare_quorum_lemma(protocol, taken, clause.expression)
-
-
-def _describe_gap(protocol: Protocol, taken: set[str], result: InferenceResult) -> InvariantGap | None:
-    """Phrase the clauses that the inferred invariant lacks."""
-    if result.lacking is None:
-        return None
-    wanted = {
-        (printed := declare_candidate(protocol, taken, clause)).text: (printed, step)
-        for clause, step in result.lacking.wanted
-    }
-    return InvariantGap(result.lacking.broken, result.lacking.step, tuple(wanted.values()))
+def phrase_diagnosis(protocol: Protocol, diagnosis: Diagnosis, without: frozenset[FaultKind]) -> ProposedInvariant:
+    """Name and print an incomplete invariant, and the clauses that it lacks."""
+    proposed = phrase_invariant(protocol, diagnosis.invariant, without)
+    taken, wanted = list(proposed.clauses), []
+    for part, step in diagnosis.wanted:
+        assert not isinstance(part, str)
+        wanted.append((clause := declare_part(protocol, taken, part, without), step))
+        taken.append(clause.name)
+    gap = InvariantGap(diagnosis.broken, diagnosis.step, tuple(wanted)) if diagnosis.broken else None
+    return replace(proposed, needs=None, gap=gap)
 
 
 def format_clauses(words: tuple[ClauseDeclaration, ...]) -> str:

@@ -22,14 +22,14 @@ from oneleader.modelcheck.proof.attempts import (
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.deadline import (
     DeadlineExceededError,
     enforce_deadline,
 )
-from oneleader.modelcheck.proof.inference.printing.clause_prose import (
+from oneleader.modelcheck.proof.inference.printing.declarations import (
     ClauseDeclaration,
 )
-from oneleader.modelcheck.proof.inference.search import SIZES
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses, format_clause_prefix
 from oneleader.modelcheck.proof.open_obligations import (
     guess_inductive,
@@ -139,7 +139,7 @@ def _prove_group(
     if all(is_hopeless(make_setting(protocol, size, assumptions), clauses, TRIAL_SECONDS) for size in wanted.sizes):
         quick = replace(wanted, seconds=min(wanted.seconds, TRIAL_SECONDS))
         return _prove_with_own_clauses(protocol, quick, assumptions, notify, known)
-    properties = make_setting(protocol, SIZES[0], assumptions).protocol.properties
+    properties = make_setting(protocol, FIRST_SIZE, assumptions).protocol.properties
     has_invariant = known or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
     if has_invariant and _is_own_invariant_inductive(protocol, wanted, assumptions, known):
         notify("the spec's own invariant is inductive at a small size; trying all sizes")
@@ -184,9 +184,9 @@ def _run_searches(attempts: Attempts) -> Proof | None:
     is_plausible = attempts.best is not None and all(
         obligation.answer != "sat" for size in attempts.best.sizes for obligation in size.answers
     )
-    if attempts.incomplete is not None and not is_plausible:
+    if attempts.explain_failure is not None and not is_plausible:
         with enforce_deadline(wanted.until.extend(GRACE_SECONDS)):
-            attempts.prove(attempts.incomplete, attempts.assumptions, wanted.seconds)
+            attempts.prove(attempts.explain_failure(), attempts.assumptions, wanted.seconds)
     return attempts.best
 
 
@@ -217,9 +217,9 @@ def _is_own_invariant_inductive(
     protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions, known: tuple[str, ...]
 ) -> bool:
     """Check quickly whether the spec's own clauses are inductive at a small size."""
-    trial = replace(wanted, sizes=(SIZES[0],), seconds=min(wanted.seconds, 1.0))
+    trial = replace(wanted, sizes=(FIRST_SIZE,), seconds=min(wanted.seconds, 1.0))
     own = _list_own_clauses(protocol, assumptions, known)
-    guess = guess_inductive(make_setting(protocol, SIZES[0], assumptions), tuple(own), trial.seconds, trial.processes)
+    guess = guess_inductive(make_setting(protocol, FIRST_SIZE, assumptions), tuple(own), trial.seconds, trial.processes)
     if guess is not None:
         return guess
     return only_implications_fail(discharge_sizes(protocol, own, trial, assumptions, lambda _: None))

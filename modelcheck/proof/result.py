@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.printing.clause_prose import (
+from oneleader.modelcheck.proof.inference.printing.declarations import (
     ClauseDeclaration,
 )
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof

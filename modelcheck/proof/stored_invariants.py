@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import load_entry, store_entry
-from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.counterexamples import explore_checks
-from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.search.verdict import Answer, Verdict

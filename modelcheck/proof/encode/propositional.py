@@ -23,7 +23,6 @@ from oneleader.modelcheck.proof.encode.logic import (
     apply,
     conjunction,
     disjunction,
-    negation,
     unfold_definitions,
 )
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
@@ -51,33 +50,6 @@ TRUE_LITERAL = 1
 def define_exact_quorums(setting: Setting) -> dict[str, Callable[[tuple[Term, ...]], Term]]:
     """Return the definition of each `quorum/KIND` as a function of the membership bits."""
     return {f"quorum/{kind}": _make_quorum_predicate(minimal_quorums(setting, kind)) for kind in quorum_kinds(setting)}
-
-
-def define_abstract_quorums(setting: Setting) -> tuple[dict[str, Callable[[tuple[Term, ...]], Term]], list[Term]]:
-    """Return definitions of `quorum/KIND` as arbitrary families of sets, and axioms that any two quorums intersect.
-
-    This is all that is known about quorums for any number of processes.
-    """
-    meanings: dict[str, Callable[[tuple[Term, ...]], Term]] = {}
-    axioms: list[Term] = []
-    for kind in quorum_kinds(setting):
-        everyone = range(len(setting.processes[kind]))
-        sets = [subset for count in everyone for subset in combinations(everyone, count + 1)]
-        chosen = {subset: apply(f"is-quorum/{kind}/{'.'.join(map(str, subset))}", BOOL) for subset in sets}
-
-        def meaning(membership: tuple[Term, ...], chosen: dict[tuple[int, ...], Term] = chosen) -> Term:
-            return disjunction(
-                conjunction((is_quorum, *(membership[index] for index in subset)))
-                for subset, is_quorum in chosen.items()
-            )
-
-        meanings[f"quorum/{kind}"] = meaning
-        axioms += [
-            negation(conjunction((chosen[first], chosen[second])))
-            for first, second in combinations(sets, 2)
-            if not set(first) & set(second)
-        ]
-    return meanings, axioms
 
 
 def _make_quorum_predicate(smallest: tuple[frozenset[int], ...]) -> Callable[[tuple[Term, ...]], Term]:
@@ -236,8 +208,8 @@ class CnfBuilder:
             for value in self._values[term.sort]:
                 atom = self._get_atom((*key, value), f"{format_application(term.name, arguments)} = {value.name}")
                 merged.setdefault(value, []).append(self.all_of((when, atom)))
-            if ("one value", *key) not in self._atoms:
-                self._atoms["one value", *key] = TRUE_LITERAL
+            if ("one value", term.sort, *key) not in self._atoms:  # Each kind has its own `actor`.
+                self._atoms["one value", term.sort, *key] = TRUE_LITERAL
                 atoms = [self._atoms[*key, value] for value in self._values[term.sort]]
                 self.add(*atoms)
                 for one, other in combinations(atoms, 2):

@@ -1,13 +1,11 @@
 """Infer an inductive invariant. Nothing here is trusted: the result is printed, parsed again and proved by the solver.
 
-There are two searches, and `modelcheck.proof.searches` decides which runs when. `relational` handles untimed specs on a
-monotonic message set. The Houdini search in `search` handles every network:
+1. A source of clauses samples reachable states with one to five processes. There are two: `relational` relates all
+   fields of a message to the state of processes, and `templates` handles every network and clocks.
+2. `small_world` encodes the steps between small states in a SAT solver, and `queries` queries it.
+3. `backward_search` works back from the properties. It asks the source for clauses that exclude each counterexample to
+   induction, and drops the clauses that no other clause can preserve.
+4. `search` repeats this at several sizes and minimizes the result, and `printing` turns it into declarations.
 
-1. Random walks with one to five processes sample reachable states.
-2. The candidates are short disjunctions of atoms that no sample refutes, the spec's own clauses, and clauses about the
-   quorum behind a leader.
-3. Houdini finds the largest inductive subset with a SAT solver, for one and three processes. With thousands of
-   candidates, it starts from the shortest, and a backward search from the properties adds the others on demand.
-4. Unsat cores select the clauses that the properties depend on.
-5. Clauses that fail for two, four or five processes are removed, and the search continues at step 3.
+`modelcheck.proof.searches` decides which source is used when.
 """

@@ -6,15 +6,16 @@ An atom is a predicate over a few process variables and at most two number varia
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import reduce
+from functools import cached_property, reduce
 from typing import Any
 
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.spec.fields import with_parts
+from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Compare,
     Comparison,
@@ -56,12 +57,8 @@ class Sample:
     """The full state, for evaluating the spec's definitions."""
     seen: dict[tuple[object, ...], set[tuple[Value, ...]]] = field(default_factory=dict, compare=False)
     """A cache of the in-flight messages, projected onto some of their fields."""
-    truths: dict[str, dict[tuple[Value, ...], tuple[bool, ...]]] = field(default_factory=dict, compare=False)
-    """A cache of the truth values of each group of atoms, by the values of their variables."""
 
 
-Literal = tuple[int, bool]
-"""The index of an atom and its polarity in a clause (True if positive)."""
 Test = Callable[[Sample, tuple[Value, ...]], bool]
 
 
@@ -103,6 +100,17 @@ class Atom:
     test: Test
     binds: bool = False
     carried: MessagePattern | None = None
+
+    @cached_property
+    def mentioned(self) -> tuple[Local, ...]:
+        """Its distinct free variables, in the order of their occurrence."""
+        return tuple(dict.fromkeys(part for part in walk_nodes(self.expression) if part in self.variables))
+
+    @cached_property
+    def key(self) -> str:
+        """A key that is equal for atoms that differ only in the names of the `mentioned` variables."""
+        names = {local: Local(-1 - at, "_", local.type) for at, local in enumerate(self.mentioned)}
+        return repr(substitute_locals(self.expression, names))
 
 
 # Samples -------------------------------------------------------------------------------------------------------------
@@ -169,6 +177,13 @@ def substitute_self(part: Any, process: Expression) -> Any:
     return with_parts(part, lambda child: substitute_self(child, process))
 
 
+def substitute_locals(part: Any, values: Mapping[Local, Expression]) -> Any:
+    """Substitute `values` for variables in an expression."""
+    if isinstance(part, Local):
+        return values.get(part, part)
+    return with_parts(part, lambda child: substitute_locals(child, values))
+
+
 def substitute_part(part: Any, old: object, new: object) -> Any:
     """Substitute `new` for every occurrence of `old` in an expression."""
     return new if part == old else with_parts(part, lambda child: substitute_part(child, old, new))
@@ -184,14 +199,7 @@ def between(first: Expression, middle: Expression, last: Expression) -> Expressi
     cases = [
         conjoin_expressions([Compare(Comparison.LESS, a, b), Compare(Comparison.LESS, b, c)]) for a, b, c in rotations
     ]
-    return reduce(lambda left, right: Logical(Connective.OR, left, right), cases)
-
-
-def expression_key(expression: object) -> str:
-    """Return a key for an expression that ignores the order of the sides of an equation."""
-    if isinstance(expression, Compare) and expression.comparison is Comparison.EQUAL:
-        return " == ".join(sorted((repr(expression.left), repr(expression.right))))
-    return repr(expression)
+    return disjoin_expressions(cases)
 
 
 def conjoin_expressions(parts: list[Expression]) -> Expression:
@@ -200,6 +208,10 @@ def conjoin_expressions(parts: list[Expression]) -> Expression:
     for part in parts:
         result = part if result is None else Logical(Connective.AND, result, part)
     return Constant(True, BOOL) if result is None else result
+
+
+def disjoin_expressions(parts: Sequence[Expression]) -> Expression:
+    return reduce(lambda left, right: Logical(Connective.OR, left, right), parts)
 
 
 def is_narrow(of: Type) -> bool:

@@ -1,217 +1,291 @@
-"""Search for an invariant backwards from the properties, when there are too many candidates to assume them all.
+"""Search backwards from the properties through clauses and lemmas, in the style of IC3.
 
-As in IC3, the search is driven by counterexamples to induction (CTIs). If a step violates a goal, the solver's model
-gives the pre-state, and the most promising candidates that exclude it are added as hypotheses. The candidates in the
-resulting unsat core become goals in turn. If no candidate excludes a CTI, the violated clause belongs to no inductive
-invariant over the candidates. It is dropped, and the proofs that used it are redone.
+If a step violates a goal, the simplest clauses that exclude the pre-state of this counterexample to induction (CTI)
+become hypotheses, and those in the unsat core become goals in turn. If no clause excludes it, the post-state is treated
+as reachable: it refutes clauses, and weaker ones replace them.
 
-When no goal is open, the remaining clauses are inductive. The search proves every property that Houdini would prove
-with all candidates, but it only queries the candidates that the property leads to.
+Many clauses hold only because the properties do, and pursuing them derails the search. The short clauses of frames may
+therefore depend only on each other and on shallow lemmas. All other goals are deep, and may depend on anything.
 """
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, checkpoint_periodically
-from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.inference.clause_source import ClauseSource, InvariantPart, Rank
 from oneleader.modelcheck.proof.inference.deadline import Deadline
-from oneleader.modelcheck.proof.inference.houdini import (
-    STATE_GOAL,
-    HoudiniSearch,
-    add_candidates,
-)
-from oneleader.modelcheck.proof.inference.pool import Pool, Truths, model_to_array
-from oneleader.modelcheck.proof.solvers import is_satisfiable
-from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
+from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.small_world import Truths
 
 ProgressCallback = Callable[[str], None]
-MAX_CLAUSES_PER_CTI = 12
+MAX_CLAUSES_PER_CTI = 20
 """The maximum number of clauses added to exclude one CTI."""
 CTIS_PER_REPORT = 50
 """The number of CTIs between progress reports."""
 
-CaseIndex = tuple[int, int]
-"""The index of a search and the index of one of its cases."""
-ProofGoal = int | str
-"""A proof goal: the index of a clause or the name of a step property."""
+
+def _is_deep(aim: ProofGoal) -> bool:
+    if isinstance(aim, Clause):
+        return aim.is_generalized
+    return not isinstance(aim, Lemma) or aim.is_deep
+
+
+def _is_detour(aim: ProofGoal, part: InvariantPart) -> bool:
+    """Return whether a proof of `aim` should avoid `part`. SMT solvers often miss such an indirect argument."""
+    if isinstance(aim, Clause) and not _is_deep(aim) and not isinstance(part, Clause):
+        return not isinstance(part, Lemma) or part.is_last_resort or part.is_deep
+    return False
 
 
 @dataclass(frozen=True)
-class BackwardCheckpoint:
-    """A checkpoint of the mutable state of the search, including the pool's `closed` clauses."""
+class WorldStep:
+    """The indices of a world and of one of its steps, and the step's name."""
 
-    tried: set[int]
-    wanted: list[int]
-    placed: dict[int, int]
-    waiting: list[ProofGoal]
-    used: dict[tuple[ProofGoal, CaseIndex], frozenset[int]]
+    world: int
+    step: int
+    name: str
+
+
+@dataclass(frozen=True)
+class Checkpoint:
+    """A checkpoint of the search, including what its source has `learned`. `exempt` has an entry for each world."""
+
+    exempt: list[frozenset[ProofGoal]]
+    tried: dict[InvariantPart, int]
+    used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]]
+    shown: set[ProofGoal]
     states: int
-    closed: list[int]
+    numbered: int
+    learned: object
 
 
 @dataclass
 class BackwardSearch:
-    """The state of a backward search.
+    """The state of the backward search.
 
-    `free` holds the clauses that are known to be inductive together, `tried` the other clauses that may be assumed, and
-    `wanted` the clauses that must be proved.
+    `tried` holds the available hypotheses, numbered from oldest to newest. `used` records, for each goal and step, the
+    hypotheses that prove that the step preserves the goal. A part among the `goals` is pursued until it is dropped.
     """
 
-    searches: tuple[HoudiniSearch, ...]
-    pool: Pool
+    source: ClauseSource
+    tried: dict[InvariantPart, int]
+    goals: list[ProofGoal]
     until: Deadline
-    free: set[int]
-    tried: set[int]
-    wanted: dict[int, None] = field(default_factory=dict)
-    placed: dict[int, int] = field(default_factory=dict)
-    """Maps the index of a clause that came from the pool to its index in the pool."""
-    waiting: deque[ProofGoal] = field(default_factory=deque)
-    used: dict[tuple[ProofGoal, CaseIndex], frozenset[int]] = field(default_factory=dict)
-    """For each goal and case, the clauses used to prove that the case preserves the goal."""
+    tell: ProgressCallback
+    worlds: list[WorldQueries] = field(default_factory=list)
+    exempt: list[frozenset[ProofGoal]] = field(default_factory=list)
+    """For each world, the goals that need no proof in it."""
+    used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]] = field(default_factory=dict)
+    shown: set[ProofGoal] = field(default_factory=set)
     states: int = 0
+    numbered: int = 0
+    """The number of clauses added as hypotheses so far."""
+    dropped: dict[InvariantPart, str] = field(default_factory=dict)
+    """The name of the step that violates each dropped part."""
+    lost: dict[tuple[ProofGoal, str], list[InvariantPart]] = field(default_factory=dict)
+    """For each goal and step name, the dropped parts that its proofs used."""
 
-    def __post_init__(self) -> None:
-        self.rows = [self.pool.rows(search) for search in self.searches]
+    def make_checkpoint(self) -> Checkpoint:
+        used, counts = {aim: dict(places) for aim, places in self.used.items()}, (self.states, self.numbered)
+        return Checkpoint(list(self.exempt), dict(self.tried), used, set(self.shown), *counts, self.source.save())
 
-    def prove_goals(self, first: Iterable[int], notify: ProgressCallback, about: str = "") -> None:
-        """Search for clauses that make the `first` clauses and the step properties inductive.
+    def restore_checkpoint(self, before: Checkpoint) -> None:
+        """Restore a checkpoint. The search must already have the same number of worlds."""
+        self.exempt, self.tried, self.used, self.shown = list(before.exempt), before.tried, before.used, before.shown
+        self.states, self.numbered = before.states, before.numbered
+        self.source.restore(before.learned)
 
-        Progress is reported to `notify` and checkpointed under the key `about`.
+    def wanted(self) -> list[ProofGoal]:
+        """Return the goals and everything that they transitively depend on."""
+        aims = [aim for aim in self.goals if isinstance(aim, Goal) or aim in self.tried]
+        seen = set(aims)
+        for aim in aims:
+            for parts in self.used.get(aim, {}).values():
+                aims += [hypothesis for hypothesis in parts if hypothesis not in seen]
+                seen.update(parts)
+        return aims
+
+    def add(self, world: WorldQueries, exempt: frozenset[ProofGoal]) -> None:
+        """Add a world in which every goal except the `exempt` ones must also be proved."""
+        for part in self.tried:
+            if isinstance(part, Lemma | str):
+                self.until.check()
+                world.broken(part)
+        self.worlds.append(world)
+        self.exempt.append(exempt)
+        self.shown.clear()
+
+    def prove_goals(self, reached: Callable[[], None]) -> Goal | None:
+        """Prove all goals and their dependencies, and return the first goal that cannot be proved, or None.
+
+        `reached` is called at each point where a checkpoint may be taken.
 
         Raises:
             DeadlineExceededError: The deadline has passed.
         """
-        goals = self.searches[0].goals
-        properties = set(first)
-        self.wanted = dict.fromkeys(sorted(properties))
-        self.waiting.extend(name for name in goals if any(at != STATE_GOAL for at, _ in goals[name]))
-        self.waiting.extend(self.wanted)
-        entry = CacheEntry[BackwardCheckpoint]((about, "so far"))
-        if entry.found:
-            self._restore_checkpoint(entry.found[0])
-        with checkpoint_periodically(entry, self._make_checkpoint) as checkpoint:
-            while self.waiting and properties <= self.wanted.keys():
-                checkpoint()
-                aim = self.waiting.popleft()
-                for at, search in enumerate(self.searches):
-                    for number in range(len(search.cases)):
-                        if isinstance(aim, int) and aim not in self.wanted:
-                            break  # The goal was dropped.
-                        if (aim, (at, number)) not in self.used:
-                            self._show(aim, (at, number), notify)
-        lost = [self.searches[0].candidates[clause] for clause in sorted(properties - self.wanted.keys())]
-        names = ", ".join(clause.name for clause in lost if isinstance(clause, Claim))
-        outcome = (
-            f"no clause preserves {names}" if lost else f"{len(self.wanted)} clauses are needed, and all are proved"
-        )
-        notify(f"{self.states} states examined; {outcome}")
-
-    def _make_checkpoint(self) -> BackwardCheckpoint:
-        placed, used = dict(self.placed), dict(self.used)
-        return BackwardCheckpoint(
-            set(self.tried), list(self.wanted), placed, list(self.waiting), used, self.states, self.pool.closed
-        )
-
-    def _restore_checkpoint(self, before: BackwardCheckpoint) -> None:
-        for search in self.searches:
-            add_candidates(
-                search, [self.pool.clauses[at] for index, at in before.placed.items() if index not in self.placed]
-            )
-        self.tried, self.wanted, self.placed = before.tried, dict.fromkeys(before.wanted), before.placed
-        self.waiting, self.used, self.states = deque(before.waiting), before.used, before.states
-        self.pool.open[before.closed] = False
-
-    def _show(self, aim: ProofGoal, place: CaseIndex, notify: ProgressCallback) -> None:
-        """Prove that a case preserves a goal, or drop the goal."""
-        search = self.searches[place[0]]
-        violations, base = _build_query(search, aim, place[1])
-        while violations:
-            self.until.check()
-            known = {*self.wanted, *self.free}
-            more = self.tried - known
-            for assumed in (known, known | (more - search.hard), known | more):
-                core = _find_unsat_core(search, base, assumed)
-                if core is not None:
-                    self._record_core(search, base, aim, place, core)
-                    return
-            model = model_to_array(search.solver.get_model(), search.clauses.variables)
-            self.states += 1
-            if self.states % CTIS_PER_REPORT == 0:
-                notify(
-                    f"{self.states} states examined, {len(self.waiting)} of {len(self.wanted)} clauses still to prove"
-                )
-            if not self._block_cti(model, place[0]):
-                self._drop_violated(aim, place, model)
-                return
-        self.used[aim, place] = frozenset()
-
-    def _record_core(
-        self, search: HoudiniSearch, base: list[int], aim: ProofGoal, place: CaseIndex, core: set[int]
-    ) -> None:
-        """Minimize an unsat core, record it, and queue its new clauses as goals."""
-        known = {*self.wanted, *self.free}
-        for index in sorted(core - known, reverse=True):
-            if index in core and (smaller := _find_unsat_core(search, base, known | core - {index})) is not None:
-                core = smaller
-        self.used[aim, place] = frozenset(core)
-        for index in sorted(core - known):
-            self.wanted[index] = None
-            self.waiting.append(index)
-
-    def _block_cti(self, model: Truths, at: int) -> bool:
-        """Add hypotheses that exclude a CTI, and return whether there were any."""
-        refuted = self.pool.refuted([rows.false_in(model) for rows in self.rows[at]])
-        taken = set(self.placed.values())
-        chosen = [pool_index for pool_index in map(int, refuted) if pool_index not in taken][:MAX_CLAUSES_PER_CTI]
-        for search in self.searches:
-            added = add_candidates(search, [self.pool.clauses[pool_index] for pool_index in chosen])
-            self.placed |= dict(zip(added, chosen, strict=True))
-            self.tried |= set(added)
-        return bool(chosen)
-
-    def _drop_violated(self, aim: ProofGoal, place: CaseIndex, model: Truths) -> None:
-        """Drop every clause violated in a CTI that no candidate excludes, and requeue the goals that used them."""
-        broken = self.searches[place[0]].cases[place[1]].broken
-        dropped = {
-            index
-            for index in (*self.wanted, *self.tried)
-            if any(_is_true(model, literal) for literal in broken.get(index, ()))
-        }
-        dropped |= {aim} if isinstance(aim, int) else set()
-        for index in dropped:
-            self.wanted.pop(index, None)
-            self.tried.discard(index)
-            if index in self.placed:
-                self.pool.open[self.placed[index]] = False
-        for key in [key for key, used in self.used.items() if used & dropped]:
-            del self.used[key]
-            if key[0] not in self.waiting:
-                self.waiting.append(key[0])
-
-
-def _build_query(search: HoudiniSearch, aim: ProofGoal, number: int) -> tuple[list[int], list[int]]:
-    """Return the literals whose disjunction means that a case violates `aim`, and the assumptions for that query."""
-    case = search.cases[number]
-    if isinstance(aim, int):
-        violations = case.broken.get(aim, [])
-    else:
-        violations = [literal for at, literal in search.goals[aim] if at == number]
-    selector = search.clauses.fresh()
-    search.solver.add_clause([-selector, *violations])
-    return violations, [selector, case.active, *([] if aim == FAILURE else [-case.fails])]
-
-
-def _find_unsat_core(search: HoudiniSearch, base: list[int], assumed: Iterable[int]) -> set[int] | None:
-    """Return the clauses in the unsat core of a query, or None if the query is satisfiable."""
-    search.queries += 1
-    by_selector = {search.selectors[index]: index for index in sorted(assumed)}
-    if is_satisfiable(search.solver, [*base, *by_selector]):
+        while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in self.shown), None):
+            reached()
+            if not self._show(aim) and isinstance(aim, Goal):
+                return aim
+        reached()
         return None
-    return {by_selector[literal] for literal in search.solver.get_core() or () if literal in by_selector}
+
+    def minimize_hypotheses(self) -> None:
+        """Minimize the hypotheses of each step, because many hypotheses slow down the SMT solver.
+
+        Raises:
+            DeadlineExceededError: The deadline has passed.
+        """
+        done: set[ProofGoal] = set()
+        while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in done), None):
+            done.add(aim)
+            used = self.used[aim]
+            for world, place, violation in self._iter_queries(aim):
+                self.until.check()
+                before = (parts for at, parts in used.items() if at.step == place.step and at.world < place.world)
+                sure = [hypothesis for parts in before for hypothesis in parts]
+                if set(used[place]) <= set(sure):
+                    continue
+                others = sorted(
+                    used[place], key=lambda hypothesis: (hypothesis not in done, self.source.weigh(hypothesis))
+                )
+                core = _minimize_core(
+                    world,
+                    violation,
+                    sure,
+                    [hypothesis for hypothesis in others if hypothesis not in sure],
+                    {*sure, *others},
+                )
+                used[place] = tuple(hypothesis for hypothesis in dict.fromkeys((*sure, *others)) if hypothesis in core)
+
+    def drop_redundant_parts(self) -> None:
+        """Remove each part whose uses can be proved from the other parts, most complex first.
+
+        Raises:
+            DeadlineExceededError: The deadline has passed.
+        """
+        for part in sorted(
+            (aim for aim in self.wanted() if not isinstance(aim, Goal)), key=self.source.weigh, reverse=True
+        ):
+            self.until.check()
+            wanted = [aim for aim in self.wanted() if aim != part]
+            others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
+            uses = [
+                (aim, *query) for aim in wanted for query in self._iter_queries(aim) if part in self.used[aim][query[1]]
+            ]
+            replacements = []
+            for aim, world, place, violation in uses:
+                usable = [other for other in others if not _is_detour(aim, other) or other in self.used[aim][place]]
+                core = world.core(violation, usable)
+                if core is None:
+                    break
+                replacements.append((aim, world, place, violation, core))
+            else:
+                for aim, world, place, violation, core in replacements:
+                    minimal = _minimize_core(world, violation, [], others, core)
+                    self.used[aim][place] = tuple(hypothesis for hypothesis in others if hypothesis in minimal)
+
+    def _iter_queries(self, aim: ProofGoal) -> Iterator[tuple[WorldQueries, WorldStep, list[int]]]:
+        for at, world in enumerate(self.worlds):
+            for step, name, violation in () if aim in self.exempt[at] else world.iter_violations(aim):
+                yield world, WorldStep(at, step, name), violation
+
+    def _show(self, aim: ProofGoal) -> bool:
+        used = self.used.setdefault(aim, {})
+        for world, place, violation in self._iter_queries(aim):
+            if place not in used:
+                elsewhere = [hypothesis for at, parts in used.items() if at.step == place.step for hypothesis in parts]
+                core = world.core(violation, elsewhere) if place.world else None
+                core = self._find_support(world, aim, place.name, violation) if core is None else core
+                if core is None:
+                    return False
+                used[place] = tuple(hypothesis for hypothesis in self.tried if hypothesis in core)
+        self.shown.add(aim)
+        return True
+
+    def _find_support(
+        self, world: WorldQueries, aim: ProofGoal, step: str, violation: list[int]
+    ) -> set[InvariantPart] | None:
+        """Return hypotheses that rule out a violation. If there are none, drop the violated clauses and return None."""
+
+        def may_help(part: InvariantPart, rank: Rank) -> bool:
+            if rank < Rank.LONG and _is_detour(aim, part):
+                return False
+            return part == aim or (self.source.weigh(part)[0] <= rank and (_is_deep(aim) or not _is_deep(part)))
+
+        wanted = {hypothesis: None for hypothesis in self.wanted() if not isinstance(hypothesis, Goal)}
+        if (
+            core := world.core(violation, (hypothesis for hypothesis in wanted if may_help(hypothesis, Rank.NEAR)))
+        ) is not None:
+            return core
+        ranks = self.source.ranks
+        if not _is_deep(aim):
+            assert not isinstance(aim, Goal)
+            ranks = Rank.NEAR, Rank.JOINED, max(Rank.LONG, self.source.weigh(aim)[0])
+        for rank in ranks:
+            known = [hypothesis for hypothesis in wanted if may_help(hypothesis, rank)]
+            while True:
+                self.until.check()
+                others = [
+                    hypothesis for hypothesis in self.tried if hypothesis not in wanted and may_help(hypothesis, rank)
+                ]
+                others.sort(key=lambda hypothesis: (self.source.weigh(hypothesis), self.tried[hypothesis]))
+                if (core := world.core(violation, [*known, *others])) is not None:
+                    return _minimize_core(world, violation, known, others, core)
+                if not self._block_cti(world, world.world.model(), rank):
+                    break
+        if not isinstance(aim, Goal):
+            self._drop_violated(world, world.world.model(), aim, step)
+        return None
+
+    def _block_cti(self, world: WorldQueries, model: Truths, rank: Rank) -> bool:
+        """Add hypotheses that exclude the pre-state of a CTI, and return whether there were any."""
+        self.states += 1
+        if self.states % CTIS_PER_REPORT == 0:
+            wanted = self.wanted()
+            left = sum(hypothesis not in self.shown for hypothesis in wanted)
+            self.tell(f"examined {self.states} counterexamples to induction; {left} of {len(wanted)} clauses remain")
+        excluding = [
+            item for item in self.source.find_excluding_clauses(world.before, model, rank) if item not in self.tried
+        ]
+        new = sorted(excluding, key=self.source.weigh)[:MAX_CLAUSES_PER_CTI]
+        self.tried |= {hypothesis: number for number, hypothesis in enumerate(new, self.numbered)}
+        self.numbered += len(new)
+        return bool(excluding)
+
+    def _drop_violated(self, world: WorldQueries, model: Truths, aim: InvariantPart, step: str) -> None:
+        """Drop the clauses that the post-state of a CTI violates, and reopen the proofs that used them."""
+        self.source.learn(world.after, model, is_deep=_is_deep(aim))
+
+        def is_refuted(part: InvariantPart) -> bool:
+            if not isinstance(part, Lemma | str):
+                return not self.source.holds(part)
+            return (_is_deep(aim) or not _is_deep(part)) and world.is_broken(part, model)
+
+        dropped = dict.fromkeys((aim, *filter(is_refuted, self.tried)), step)
+        self.dropped |= dropped
+        self.tried = {item: number for item, number in self.tried.items() if item not in dropped}
+        for other, used in self.used.items():
+            for place in [place for place, parts in used.items() if not dropped.keys().isdisjoint(parts)]:
+                self.lost.setdefault((other, place.name), []).extend(filter(dropped.__contains__, used.pop(place)))
+                self.shown.discard(other)
 
 
-def _is_true(model: Truths, literal: int) -> bool:
-    return bool(model[abs(literal)]) == (literal > 0)
+def _minimize_core(
+    world: WorldQueries,
+    violation: list[int],
+    known: list[InvariantPart],
+    others: list[InvariantPart],
+    core: set[InvariantPart],
+) -> set[InvariantPart]:
+    """Remove the redundant members of `others` from an unsat core, starting with the last."""
+    for hypothesis in reversed(others):
+        if hypothesis in core:
+            smaller = world.core(
+                violation, [*known, *(other for other in others if other in core and other != hypothesis)]
+            )
+            core = core if smaller is None else smaller
+    return core

@@ -11,7 +11,7 @@ from oneleader.modelcheck.proof.discharge import Tell, discharge
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.goals import is_provable, prove_goal

@@ -6,10 +6,11 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.proof import counterexamples, searches
+from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.searches import HoudiniStrategy, RelationalStrategy, plan_searches
+from oneleader.modelcheck.proof.searches import plan_searches
 from tests.paths import ROOT
 
 ELECTIONS = ROOT / "bench" / "elections"
@@ -43,13 +44,13 @@ def plan(protocol):
 
 def test_election_on_a_reliable_network_starts_with_the_relational_search_on_the_weakest():
     first, *others = plan(api.load(ELECTIONS / "crdb_raft_leader.elect"))
-    assert isinstance(first, RelationalStrategy)
+    assert first.effort is None
     assert first.assumptions.network == WEAKEST_NETWORK
-    assert all(isinstance(search, HoudiniStrategy) for search in others)
+    assert all(search.effort is not None for search in others)
 
 
 def test_ring_gets_the_relational_search_between_short_and_long_clauses():
-    assert [getattr(search, "effort", None) for search in plan(api.load(ELECTIONS / "ring_ids.elect"))] == [
+    assert [search.effort for search in plan(api.load(ELECTIONS / "ring_ids.elect"))] == [
         0,
         0,
         0,
@@ -63,29 +64,29 @@ def test_relational_search_is_skipped_if_the_network_cannot_be_weakened():
     text = (ELECTIONS / "crdb_raft_leader.elect").read_text(encoding="utf-8")
     text += "\nmessage note()\non note() from peer: pass\nsafety no_note: forall note() from a to b: false\n"
     for protocol in (api.parse(text), api.load("lease")):
-        assert all(isinstance(search, HoudiniStrategy) for search in plan(protocol))
+        assert all(search.effort is not None for search in plan(protocol))
         assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 
-def test_relational_search_proves_a_spec_with_too_many_atoms():
-    proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)), lambda _: None)
+@pytest.mark.slow
+@pytest.mark.parametrize("text", [MANY_NUMBERS, MANY_FLAGS], ids=["many atoms", "many patterns"])
+def test_templates_cover_the_whole_of_a_wide_spec(text, monkeypatch):
+    monkeypatch.setattr(searches, "FrameClauses", None)
+    proof = prove(api.parse(text), ProofOptions((3,)), lambda _: None)
     assert proof.proved
-    assert len(proof.search_limits) == 1
+    assert not proof.search_limits
 
 
 def test_report_names_the_limit_if_no_search_succeeds(monkeypatch):
-    monkeypatch.setattr(searches.RelationalStrategy, "run", lambda *_: None)
+    def refuse(*_):
+        raise UnprovableError("this many variables")
+
+    monkeypatch.setattr(searches, "InvariantSearch", refuse)
     proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)), lambda _: None)
     assert not proof.proved
     report = " ".join(api.ProofResult(proof, None, 0.0, ()).to_text().lower().split())
     assert proof.search_limits
     assert all(limit in report for limit in proof.search_limits)
-
-
-@pytest.mark.slow
-def test_message_with_too_many_patterns_is_named():
-    (limit,) = prove(api.parse(MANY_FLAGS), ProofOptions((3,)), lambda _: None).search_limits
-    assert "`note`" in limit
 
 
 @pytest.mark.slow

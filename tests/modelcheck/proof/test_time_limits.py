@@ -10,7 +10,7 @@ from pysat.examples.genhard import PHP
 from oneleader import api
 from oneleader.modelcheck.proof import attempts, counterexamples, searches
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
-from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
+from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -43,15 +43,15 @@ def test_ctrl_c_is_not_mistaken_for_the_deadline():
 
 
 def test_search_time_stops_a_search_that_ignores_its_deadline(monkeypatch):
-    monkeypatch.setattr(searches, "infer", lambda *_, **__: time.sleep(10_000))
+    monkeypatch.setattr(searches, "InvariantSearch", lambda *_, **__: time.sleep(10_000))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=0.5), lambda _: None)
     assert proof.was_out_of_time
     assert not proof.proved
 
 
 def test_search_time_stops_the_proof_of_a_relational_invariant(monkeypatch):
-    search = SimpleNamespace(find_invariant=lambda: RelationalInvariant((), {}))
-    monkeypatch.setattr(searches, "RelationalSearch", lambda *_: search)
+    search = SimpleNamespace(find_invariant=lambda: Invariant((), {}))
+    monkeypatch.setattr(searches, "InvariantSearch", lambda *_: search)
     monkeypatch.setattr(attempts, "discharge", lambda *_: time.sleep(10_000))
     proof = prove(load(list_builtin_specs()["raft"])[0], ProofOptions((3,), search_seconds=2.0), lambda _: None)
     assert proof.was_out_of_time

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.inference.printing.clause_prose import ClauseDeclaration
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.proof.result import InvariantGap
 from oneleader.modelcheck.proof.suggestions import check_suggestions

@@ -1,113 +1,114 @@
-"""Describe a clause in a short sentence, such as `vote sent, so its term is at least that`, and derive its name."""
+"""Describe and name inferred clauses, as in `a condition on term for each vote message and its sender`."""
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from typing import assert_never
 
-from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause
-from oneleader.modelcheck.proof.inference.printing.condition_prose import Phrase, PhraseBuilder
-from oneleader.spec.protocol import (
-    Apply,
-    Compare,
-    Comparison,
-    Comprehension,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Protocol,
-)
+from oneleader.modelcheck.proof.inference.atom import get_process_kind
+from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
+from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import Apply, Expression, IsArmed, LeaderQuantification, Local, Read
+from oneleader.spec.types import ProcessType
 
 MAX_NAME_LENGTH = 60
-"""The maximum length of a name. A name that would be longer mentions only the first premise."""
 STOP_WORDS = frozenset(("a", "an", "is", "it", "its", "one", "that", "the"))
 """Words that are omitted from names."""
-LED = Phrase("led with a token", "led")
 
 
-@dataclass(frozen=True)
-class ClauseDescription:
-    """The description of a clause and the names derived from it, best first."""
-
-    text: str
-    names: tuple[str, ...]
-
-
-def describe_clause(protocol: Protocol, clause: ArrangedClause) -> ClauseDescription:
-    speaker = PhraseBuilder(protocol, clause)
-    opened, rest = list(clause.opened), list(clause.supposed)
-    impossible = opened.pop() if opened and not clause.concluded else None
-    supposed = [speaker.opening(atom) for atom in opened]
-    rest = [item for item in rest if item.condition not in speaker.told]
-    exception = rest.pop() if rest and rest[-1].otherwise is not None and (opened or len(rest) > 1) else None
-    supposed += [speaker.condition(item.condition) for item in rest]
-    speaker.following = True
-    if impossible is not None:
-        conclusion = speaker.never(impossible)
+def describe_part(part: Clause | Candidate | Lemma) -> tuple[str, str]:
+    """Return a name and a description for a part of an invariant."""
+    if isinstance(part, Lemma):
+        return slugify(part.name), part.role
+    if isinstance(part, Clause):
+        names = [name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])]
+        facts = [fact.of or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS]
+        is_pair = len({fact.name for fact in part.frame.facts}) < len(part.frame.facts)
+        subjects = _describe_subjects(part)
     else:
-        conclusions = [speaker.condition(item) for item in clause.concluded]
-        conclusion = Phrase(
-            " or ".join(item.text for item in conclusions), " or ".join(item.short for item in conclusions)
-        )
-        if not supposed:
-            conclusion = Phrase(f"always {conclusion.text}", f"always {conclusion.short}")
-    speaker.following = False
-    unless = exception.otherwise if exception is not None else None
-    return _build_description(supposed, conclusion, speaker.condition(unless).text if unless is not None else "")
-
-
-def describe_quorum_lemma(protocol: Protocol, claim: Expression) -> ClauseDescription:
-    """Describe a lemma about the quorum behind a past leader."""
-    empty_clause = ArrangedClause((), (), (), (), (), (), None)
-    speaker = PhraseBuilder(protocol, empty_clause)
-    conclusion = Phrase("backed by a quorum")
-    match claim:
-        case LeaderQuantification(_, who, token, Apply(_, _, (Comprehension(member, _, condition),))):
-            speaker.numbers[token] = "that token"
-        case _:
-            return _build_description([LED], conclusion, "")
-    match condition:
-        case Logical(_, Compare(Comparison.EQUAL, Local() as first, Local() as other), atom) if {first, other} == {
-            who,
-            member,
-        }:
-            condition = atom
-    if not isinstance(condition, Logical):
-        speaker.subject = who
-        speaker.spoken[member] = "a quorum"
-        conclusion = speaker.condition(condition)
-    return _build_description([LED], conclusion, "")
-
-
-def _build_description(premises: list[Phrase], conclusion: Phrase, unless: str) -> ClauseDescription:
-    """Build the sentence `PREMISES, so CONCLUSION unless UNLESS`, and the names derived from it."""
-    text = f"{' and '.join(phrase.text for phrase in premises)}, so {conclusion.text}" if premises else conclusion.text
-    text += f" unless {unless}" if unless else ""
-    whole = _make_name([phrase.short for phrase in premises], conclusion.short)
-    brief = _make_name([phrase.short for phrase in premises[:1]], conclusion.short)
-    return ClauseDescription(
-        text,
-        tuple(
-            dict.fromkeys(truncate_name(name) for name in (whole, brief, slugify(text)) if len(name) <= MAX_NAME_LENGTH)
-        )
-        or (truncate_name(brief),),
-    )
-
-
-def _make_name(premises: list[str], conclusion: str) -> str:
-    return slugify(f"{' and '.join(premises)} so {conclusion}" if premises else conclusion)
+        names, facts, subjects = _summarize_candidate(part)
+        is_pair = len(set(facts)) < len(facts)
+    words = (*dict.fromkeys(facts), "pair" if is_pair else "", " and ".join(dict.fromkeys(names)) or "processes")
+    return slugify(" ".join(words)), f"a condition on {_join_words(names) or 'the processes'} for {subjects}"
 
 
 def slugify(text: str) -> str:
-    """Convert text to an identifier of the spec language."""
+    """Convert text to an identifier of the spec language, which is truncated at a word boundary if it is too long."""
     tokens = re.findall(r"[A-Za-z0-9_]+", text.replace("'s", ""))
     name = "_".join(word for word in tokens if word not in STOP_WORDS) or "clause"
-    return f"clause_{name}" if name[0].isdigit() else name
-
-
-def truncate_name(name: str) -> str:
-    """Truncate a name to the maximum length, at a word boundary if possible."""
+    name = f"clause_{name}" if name[0].isdigit() else name
     while len(name) > MAX_NAME_LENGTH and "_" in name.strip("_"):
         name = name.rpartition("_")[0]
     return name[:MAX_NAME_LENGTH]
+
+
+def _join_words(words: Iterable[str]) -> str:
+    distinct = list(dict.fromkeys(words))
+    return " and ".join(filter(None, (", ".join(distinct[:-1]), *distinct[-1:])))
+
+
+def _summarize_candidate(clause: Candidate) -> tuple[list[str], list[str], str]:
+    """Return what a clause constrains, the messages and history that it quantifies over, and a phrase for these."""
+    names, facts = [], []
+    for atom, is_asserted in clause.parts:
+        held = ["led"] if isinstance(atom.expression, LeaderQuantification) else []
+        if atom.carried is not None:
+            held = [atom.carried.message, *(atom.carried.later or ())[:1]]
+        if not held:
+            names += [
+                *_iter_names(atom.expression),
+                *(p.definition for p in walk_nodes(atom.expression) if isinstance(p, Apply)),
+            ]
+        elif is_asserted:
+            names += ["past leaders" if atom.carried is None else f"{name} messages" for name in held]
+        else:
+            facts += held
+    names = [name for name in names if all(name != number.name for number in clause.shape.numbers)] or [
+        "numbers" for number in clause.shape.numbers if number in clause.used
+    ]
+    nouns = ["past leader" if name == "led" else f"{name} message" for name in facts]
+    nouns = nouns or [get_process_kind(local) for local in clause.shape.processes if local in clause.used]
+    return names, facts, "each " + _join_words(f"pair of {noun}s" if nouns.count(noun) > 1 else noun for noun in nouns)
+
+
+def _iter_names(value: Expression) -> Iterator[str]:
+    """Yield the names of the variables, timers and message fields that a value mentions."""
+    if isinstance(value, Local) and not isinstance(value.type, ProcessType):
+        yield value.name
+    for part in walk_nodes(value):
+        if isinstance(part, Read | IsArmed):
+            yield part.variable if isinstance(part, Read) else f"{part.timer} timer"
+
+
+def _describe_subjects(clause: Clause) -> str:
+    first, *others = clause.frame.facts
+    if not others:
+        return f"each {_describe_fact(first)}"
+    (second,), joined = others, clause.frame.joined
+    one, other = _describe_fact(first), _describe_fact(second)
+    pair = f"each pair of {one}s" if one == other and first.form is not Form.MEMBER else f"each {one} and {other}"
+    if joined is None:
+        return pair
+    if second.form is not Form.PROCESS:
+        return f"{pair} involving the same {get_process_kind(second.bound[0])}"
+    if first.form is Form.MESSAGE:
+        return f"each {_describe_fact(first)} and its {('sender', 'receiver')[joined]}"
+    return f"each {_describe_fact(first)}"
+
+
+def _describe_fact(fact: Fact) -> str:
+    match fact.form:
+        case Form.PROCESS:
+            return fact.of
+        case Form.MESSAGE:
+            return f"{fact.of} message"
+        case Form.MEMBER:
+            return f"member of {fact.of}"
+        case Form.LED:
+            return "past leader"
+        case _:
+            assert_never(fact.form)

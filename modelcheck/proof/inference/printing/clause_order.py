@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.inference.atom import Atom
-from oneleader.modelcheck.proof.inference.candidates import Candidate
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec.protocol import (
     Compare,
     Comparison,
@@ -27,14 +27,6 @@ from oneleader.spec.types import EnumType, OptionType, ProcessType, is_number
 
 Pair = tuple[Local, Local]
 """Two variables that stand for distinct processes."""
-
-
-@dataclass(frozen=True)
-class Premise:
-    """A premise. `otherwise` is its negation if that reads better, as in "... unless `otherwise`"."""
-
-    condition: Expression
-    otherwise: Expression | None = None
 
 
 @dataclass(frozen=True)
@@ -56,7 +48,7 @@ class ArrangedClause:
     opened: tuple[Atom, ...]
     apart: tuple[Pair, ...]
     given: tuple[tuple[Local, Expression], ...]
-    supposed: tuple[Premise, ...]
+    supposed: tuple[Expression, ...]
     concluded: tuple[Expression, ...]
     same: Pair | None
 
@@ -64,7 +56,6 @@ class ArrangedClause:
 def arrange_clause(candidate: Candidate) -> ArrangedClause:
     atoms = [atom for atom, sign in candidate.parts if not sign]
     opened = [atom for atom in atoms if atom.carried is not None or isinstance(atom.expression, LeaderQuantification)]
-    opened = [item for item in opened if not any(_is_implied(item, other) for other in opened)]
     opened.sort(key=lambda atom: atom.carried is None)
     parts = [
         atom.expression if sign else negate_condition(atom.expression)
@@ -80,8 +71,7 @@ def arrange_clause(candidate: Candidate) -> ArrangedClause:
         else:
             given[equation[0]] = equation[1]
     concluded, others = _split_sides(_merge_comparisons(rest))
-    supposed = [Premise(negate_condition(item), item if _is_affirmed(item) else None) for item in others]
-    supposed.sort(key=lambda item: _score_negativity(item.condition))
+    supposed = sorted(map(negate_condition, others), key=_score_negativity)
     pairs = list(_iter_process_pairs(candidate.used))
     same = None if concluded or not pairs else _choose_equal_pair(pairs, opened)
     pairs = [pair for pair in pairs if pair is not same]
@@ -110,19 +100,6 @@ def negate_condition(expression: Expression) -> Expression:
             return operand
         case _:
             return Not(expression)
-
-
-def _is_implied(atom: Atom, other: Atom) -> bool:
-    """Return whether `atom` describes one of the two messages that `other` relates."""
-    single, pair = atom.carried, other.carried
-    if single is None or single.later is not None or pair is None or pair.later is None:
-        return False
-    if single.sender is not pair.sender or single.receiver not in (None, pair.receiver):
-        return False
-    for name, pattern in ((pair.message, pair.pattern), pair.later):
-        if name == single.message and all(a in (None, b) for a, b in zip(single.pattern, pattern, strict=True)):
-            return True
-    return False
 
 
 def _merge_comparisons(parts: list[Expression]) -> list[Expression]:
@@ -192,12 +169,6 @@ def _rank_conclusion(expression: Expression) -> int:
             return 3
 
 
-def _is_affirmed(expression: Expression) -> bool:
-    """Return whether a condition reads best as an "unless" exception."""
-    compared = expression.comparison if isinstance(expression, Compare) else Comparison.EQUAL
-    return _score_negativity(expression) == 0 and compared in (Comparison.EQUAL, Comparison.LESS)
-
-
 def _iter_process_pairs(used: tuple[Local, ...]) -> Iterator[Pair]:
     for index, first in enumerate(used):
         for other in used[index + 1 :]:
@@ -220,18 +191,15 @@ def _choose_equal_pair(pairs: list[Pair], opened: list[Atom]) -> Pair | None:
 
 
 def _omit_implied_distinctness(
-    pairs: list[Pair], supposed: list[Premise], concluded: list[Expression]
-) -> tuple[list[Pair], list[Premise], list[Expression]]:
+    pairs: list[Pair], supposed: list[Expression], concluded: list[Expression]
+) -> tuple[list[Pair], list[Expression], list[Expression]]:
     """Omit the premise that two processes differ if a premise `a < b` or a conclusion `a <= b` makes it redundant."""
     remaining = []
     for pair in pairs:
         is_redundant = False
         for index, premise in enumerate(supposed):
-            if isinstance(premise.condition, Compare) and _orders_pair(premise.condition, pair):
-                condition = Compare(Comparison.LESS, premise.condition.left, premise.condition.right)
-                supposed[index] = Premise(
-                    condition, negate_condition(condition) if premise.otherwise is not None else None
-                )
+            if isinstance(premise, Compare) and _orders_pair(premise, pair):
+                supposed[index] = Compare(Comparison.LESS, premise.left, premise.right)
                 is_redundant = True
         for index, follows in enumerate(concluded):
             if isinstance(follows, Compare) and _orders_pair(follows, pair) and len(concluded) == 1:

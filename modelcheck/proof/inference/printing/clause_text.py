@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import replace
 from itertools import zip_longest
 from typing import Any
 
-from oneleader.modelcheck.proof.inference.atom import Atom, Filling, conjoin_expressions, equality, get_process_kind
-from oneleader.modelcheck.proof.inference.candidates import Candidate
+from oneleader.modelcheck.proof.inference.atom import (
+    Atom,
+    Filling,
+    conjoin_expressions,
+    disjoin_expressions,
+    equality,
+    get_process_kind,
+    substitute_locals,
+)
 from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause, arrange_clause, negate_condition
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.protocol import (
@@ -54,22 +62,6 @@ class _NameGenerator:
         raise AssertionError("no name is left")
 
 
-def substitute_locals(part: Any, values: dict[Local, Expression]) -> Any:
-    """Substitute `values` for variables in an expression."""
-    if isinstance(part, Local):
-        return values.get(part, part)
-    if isinstance(part, tuple):
-        return tuple(substitute_locals(child, values) for child in part)
-    if is_dataclass(part) and not isinstance(part, type):
-        changed = {
-            child.name: substitute_locals(getattr(part, child.name), values)
-            for child in fields(part)
-            if isinstance(getattr(part, child.name), tuple) or is_dataclass(getattr(part, child.name))
-        }
-        return replace(part, **changed) if changed else part
-    return part
-
-
 def candidate_to_expression(protocol: Protocol, candidate: Candidate) -> Expression:
     """Convert a clause to a closed expression, in which premises about messages and past leaders become quantifiers."""
     return ClauseWriter(protocol).whole(arrange_clause(candidate))
@@ -106,7 +98,7 @@ class ClauseWriter:
         self.matches = [substitute_locals(item, self.known) for item in self.matches]
         concluded = self.concluded(clause)
         apart = [Compare(Comparison.DIFFERENT, self.known[item], self.known[other]) for item, other in clause.apart]
-        supposed = [*self.matches, *apart, *(self.renamed(item.condition) for item in clause.supposed)]
+        supposed = [*self.matches, *apart, *(self.renamed(item) for item in clause.supposed)]
         body = Logical(Connective.IMPLIES, conjoin_expressions(supposed), concluded) if supposed else concluded
         for binder in reversed(self.binders):
             body = replace(binder, body=body)
@@ -114,7 +106,7 @@ class ClauseWriter:
 
     def concluded(self, clause: ArrangedClause) -> Expression:
         if clause.concluded:
-            return _disjoin([self.renamed(item) for item in clause.concluded])
+            return disjoin_expressions([self.renamed(item) for item in clause.concluded])
         if clause.same is not None:
             item, other = clause.same
             return equality(self.known[item], self.known[other])
@@ -207,10 +199,3 @@ def _suggest_name(local: Local) -> str:
     return (
         get_process_kind(local) if isinstance(local.type, ProcessType) else "t" if is_number(local.type) else local.name
     )
-
-
-def _disjoin(parts: list[Expression]) -> Expression:
-    result: Expression | None = None
-    for part in parts:
-        result = part if result is None else Logical(Connective.OR, result, part)
-    return Constant(False, BOOL) if result is None else result

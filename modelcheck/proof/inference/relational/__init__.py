@@ -1,11 +1,7 @@
-"""Infer invariants that relate all fields of a message to the state of processes, as elections and Paxos need.
+"""Supply clauses that relate all fields of a message to the state of processes, as elections and Paxos need.
 
 `fact` represents a state as relations, and `derived_facts` adds relations that `data_flow` finds in the handlers.
 `frames` defines clause templates over them, and `minimal_clauses` tracks the clauses that no state refutes. Candidates
 that need `exists` or a quorum come from `inclusions` and `election_lemmas` for elections, and from `lemmas` for Paxos.
-`small_world` encodes steps between small states in a SAT solver, `queries` queries it, and `chain` runs an IC3-style
-backward search from the properties, with longer clauses from `generalization` as its last resort. `search` is the
-entry point.
-
-Nothing here is trusted: the result is proved from its printed text.
+`frame_clauses` offers all of them to the search.
 """

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import assert_never
 
-from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
+from oneleader.modelcheck.proof.inference.atom import substitute_locals
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Apply,

@@ -10,10 +10,10 @@ from oneleader.modelcheck.proof.inference.atom import (
     conjoin_expressions,
     equality,
     get_process_kind,
+    substitute_locals,
     substitute_part,
     substitute_self,
 )
-from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
 from oneleader.modelcheck.proof.inference.relational.data_flow import (
     find_free_locals,
     iter_conjuncts,

@@ -10,15 +10,11 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, reduce
 from itertools import combinations, combinations_with_replacement, count, product
-from typing import TypeVar
 
 import numpy as np
-from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
-from oneleader.modelcheck.proof.inference.candidates import rename_variables
-from oneleader.modelcheck.proof.inference.invariant_atoms import find_compared_constants
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, substitute_locals
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
@@ -32,6 +28,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     is_process,
     match_keys,
 )
+from oneleader.modelcheck.proof.inference.small_world import Truths
+from oneleader.modelcheck.proof.inference.templates.invariant_atoms import find_compared_constants
 from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import (
     Compare,
@@ -66,8 +64,8 @@ COMPARED_PROCESS_IDENTITY = -10_000
 MAX_FACT_TYPES, MAX_CLAUSES = 64, 200_000_000
 """The limits of the search. Each pair of fact types has frames, and each possible clause takes a byte of memory."""
 
-Truths = NDArray[np.bool_]
-Scalar = TypeVar("Scalar", bound=np.generic)
+DEDUPLICATION_MIN_ROWS = 256
+"""The number of rows above which removing duplicates pays off."""
 
 
 @dataclass(frozen=True)
@@ -118,7 +116,8 @@ class Frame:
         first, *others = (fact.select_rows(tables) for fact in self.facts)
         rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
-            rows = deduplicate_rows(rows)
+            whole = np.ascontiguousarray(rows).view(f"V{rows.shape[1] * rows.itemsize}")
+            rows = np.unique(whole).view(rows.dtype).reshape(-1, rows.shape[1])
         rows = np.concatenate((rows, np.broadcast_to(constants, (len(rows), len(constants)))), axis=1)
         ordering = 1 << (np.sign(rows[:, left] - rows[:, right]) + 1)
         is_false: Truths = (ordering & ways) == 0
@@ -139,15 +138,6 @@ class Frame:
         return Compare(COMPARISONS[ways], left, right)
 
 
-DEDUPLICATION_MIN_ROWS = 256
-"""The number of rows above which removing duplicates pays off."""
-
-
-def deduplicate_rows(rows: NDArray[Scalar]) -> NDArray[Scalar]:
-    whole = np.ascontiguousarray(rows).view(f"V{rows.shape[1] * rows.itemsize}")
-    return np.unique(whole).view(rows.dtype).reshape(-1, rows.shape[1])
-
-
 def _join_tables(first: Table, second: Table, joined: int | None) -> Table:
     """Join two tables on the state and, if `joined` is set, on that process."""
     own, other = ([0], [0]) if joined is None else ([0, 1 + joined], [0, 1])
@@ -161,6 +151,8 @@ class Clause:
 
     frame: Frame
     literals: tuple[int, ...]
+    is_generalized: bool = False
+    """Whether it is a longer clause that was generalized from a CTI. Its proof may then use any hypothesis."""
 
     @cached_property
     def spoken(self) -> frozenset[int]:
@@ -182,8 +174,7 @@ class Clause:
         body = frame.literal_expression(concluded)
         if conditions:
             body = Logical(Connective.IMPLIES, conjoin_expressions(conditions), body)
-        renamed_body = rename_variables(body, alike)
-        assert isinstance(renamed_body, Expression)
+        renamed_body: Expression = substitute_locals(body, alike)
         return reduce(lambda inner, fact: fact.quantified(Quantifier.FORALL, inner), (*others, first), renamed_body)
 
 

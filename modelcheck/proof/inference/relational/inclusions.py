@@ -29,8 +29,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     hash_rows,
     is_process,
 )
-from oneleader.modelcheck.proof.inference.relational.frames import Truths
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Protocol, Quantifier, Read, Send
 from oneleader.spec.types import BoolType, EnumType, OptionType, is_number

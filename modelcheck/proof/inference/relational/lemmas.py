@@ -13,12 +13,13 @@ from itertools import permutations, product
 
 from oneleader.modelcheck.proof.inference.atom import (
     conjoin_expressions,
+    disjoin_expressions,
     equality,
     get_process_kind,
     is_narrow,
+    substitute_locals,
     substitute_self,
 )
-from oneleader.modelcheck.proof.inference.printing.clause_text import substitute_locals
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     WIDE,
@@ -121,10 +122,6 @@ def _make_inequality(left: Expression, other: Expression) -> Expression:
     return Compare(Comparison.DIFFERENT, left, other)
 
 
-def _disjoin(parts: Sequence[Expression]) -> Expression:
-    return reduce(lambda left, other: Logical(Connective.OR, left, other), parts)
-
-
 def make_universal_implication(facts: Sequence[Fact], supposed: list[Expression], follows: Expression) -> Expression:
     body = Logical(Connective.IMPLIES, conjoin_expressions(supposed), follows) if supposed else follows
     return reduce(lambda inner, fact: fact.quantified(Quantifier.FORALL, inner), reversed(facts), body)
@@ -151,7 +148,9 @@ def iter_ownership_lemmas(protocol: Protocol) -> Iterator[Lemma]:
             for who, column in product(
                 processes, (item for item in fact.columns if comparison_sort(item.type) == WIDE)
             ):
-                is_own = _disjoin([equality(column, substitute_self(item, who)) for item in (ZERO, *ballots)])
+                is_own = disjoin_expressions(
+                    [equality(column, substitute_self(item, who)) for item in (ZERO, *ballots)]
+                )
                 called = _describe_column(fact, column)
                 yield Lemma(
                     make_universal_implication([fact], [], is_own),
@@ -344,7 +343,7 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
             _iter_answer_conditions(protocol, count, member, older, number), _find_guard_variables(protocol, count)
         ):
             may = Compare(Comparison.LESS_EQUAL, substitute_self(held, member), number)
-            left = Not(_make_quorum_condition(count, member, _disjoin([may, *answered])))
+            left = Not(_make_quorum_condition(count, member, disjoin_expressions([may, *answered])))
             role = f"a superseded {_describe_column(older, value)} can no longer get a {count.definition}"
             yield Lemma(
                 make_universal_implication([older, newer], supposed, left),
@@ -389,7 +388,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
         ):
             if comparison_sort(column.type) == comparison_sort(value.type):
                 both = conjoin_expressions(
-                    [equality(value, column), _make_quorum_condition(count, member, _disjoin(answered))]
+                    [equality(value, column), _make_quorum_condition(count, member, disjoin_expressions(answered))]
                 )
                 exists = _require_second_process(protocol, fact, source, source.quantified(Quantifier.EXISTS, both))
                 role = f"{_get_column_name(column)} comes from a {source.of} that a {count.definition} has answered"

@@ -13,7 +13,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.inference.relational.fact import Tables
-from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, Truths
+from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame
+from oneleader.modelcheck.proof.inference.small_world import Truths
 
 Places = NDArray[np.intp]
 WORD_BITS = 64

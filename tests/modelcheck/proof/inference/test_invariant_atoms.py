@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.proof.inference.invariant_atoms import _is_between
+from oneleader.modelcheck.proof.inference.templates.invariant_atoms import _is_between
 
 
 @pytest.mark.parametrize(

@@ -73,7 +73,7 @@ def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
 def test_allocator_is_proved_with_message_uniqueness_clause() -> None:
     proof = proof_of(read("simple_allocator"))
     assert proof.shown
-    assert "no_grant_beside_another_to_client_naming_same_resource" in proof.clauses
+    assert any(" beside grant(" in clause.text for clause in proof.found)
 
 
 @pytest.mark.slow

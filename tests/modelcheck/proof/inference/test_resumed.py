@@ -5,8 +5,7 @@ from itertools import count
 import pytest
 
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
-from oneleader.modelcheck.proof.inference import backward_search, search
-from oneleader.modelcheck.proof.inference.relational import chain
+from oneleader.modelcheck.proof.inference import backward_search
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -19,21 +18,18 @@ class InterruptionError(Exception):
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("houdini_for_elections")
-@pytest.mark.parametrize(
-    ("text", "of", "each"), [(ELECTION, backward_search, 12), (TEXT, chain, 12)], ids=["back", "facts"]
-)
-def test_repeatedly_interrupted_search_finishes_by_resuming(text, of, each, tmp_path, monkeypatch):
-    monkeypatch.setattr(search, "MAX_HOUDINI_CANDIDATES", 0)
-    monkeypatch.setattr(search, "SHORT_CANDIDATE_COUNT", 5)
-    protocol, show = check(Source("spec.elect", text))[0], of.BackwardSearch._show
+@pytest.mark.parametrize("text", [ELECTION, TEXT], ids=["templates", "frames"])
+def test_repeatedly_interrupted_search_finishes_by_resuming(text, tmp_path, monkeypatch, request):
+    if text == ELECTION:
+        request.getfixturevalue("templates_only")
+    protocol, show = check(Source("spec.elect", text))[0], backward_search.BackwardSearch._show
 
     def some(*given):
-        if next(shown) == each:
+        if next(shown) == 12:
             raise InterruptionError
         return show(*given)
 
-    monkeypatch.setattr(of.BackwardSearch, "_show", some)
+    monkeypatch.setattr(backward_search.BackwardSearch, "_show", some)
     for tries in range(20):
         shown = count()
         try:

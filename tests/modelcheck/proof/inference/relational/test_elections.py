@@ -7,13 +7,11 @@ import pytest
 
 from bench.generality import generate_variant
 from oneleader.modelcheck.proof.inference.atom import make_sample
-from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collected_messages
 from oneleader.modelcheck.proof.inference.relational.fact import build_tables
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
-from oneleader.modelcheck.proof.inference.relational.search import RelationalSearch
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import evaluate
@@ -22,6 +20,7 @@ from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import BOOL
+from tests.modelcheck.proof.inference.backward_search_support import make_search
 from tests.paths import ROOT
 
 PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
@@ -137,8 +136,7 @@ def test_election_with_a_pair_token_is_proved():
 )
 def test_no_invariant_is_found_for_a_broken_election(name, right, wrong):
     protocol = load_election(name, (right, wrong))
-    settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
-    assert RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant() is None
+    assert make_search(protocol).find_invariant() is None
 
 
 @pytest.mark.slow
@@ -149,6 +147,5 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     if votes_twice:
         text = text.replace("voted_for in {none, candidate} and ", "")
     protocol = check(Source("raft_log.elect", text))[0]
-    settings = {size: make_untimed_setting(protocol, size) for size in (1, 2, 3, 4, 5)}
-    invariant = RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant()
+    invariant = make_search(protocol, sizes=(1, 2, 3, 4, 5)).find_invariant()
     assert (invariant is None) == votes_twice

@@ -2,14 +2,12 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors, iter_ownership_lemmas
-from oneleader.modelcheck.proof.inference.relational.search import RelationalSearch
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
-from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
+from tests.modelcheck.proof.inference.backward_search_support import make_search
 from tests.modelcheck.proof.inference.relational.kept_value import PROTOCOL, TEXT, samples
 from tests.paths import ROOT
 
@@ -18,9 +16,7 @@ PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
 
 
 def found_in(text):
-    protocol = check(Source("changed.elect", text))[0]
-    settings = {size: make_untimed_setting(protocol, size) for size in (1, 3)}
-    return RelationalSearch(settings, frozenset(), lambda _: None, NO_DEADLINE).find_invariant()
+    return make_search(check(Source("changed.elect", text))[0]).find_invariant()
 
 
 def test_relational_search_applies_only_to_value_passing_specs():

@@ -7,11 +7,10 @@ import pytest
 from oneleader.modelcheck.proof import searches
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.printing.clause_prose import declare_relational_invariant
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, build_frames
-from oneleader.modelcheck.proof.inference.relational.search import RelationalInvariant
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses
+from oneleader.modelcheck.proof.inference.search import Invariant
+from oneleader.modelcheck.proof.inferred_clauses import append_clauses, phrase_invariant
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
@@ -43,7 +42,7 @@ def test_clauses_about_compound_fields_are_printed_as_valid_text(variable_type, 
     protocol = make_election(variable_type, initial)
     frames = [frame for frame in build_frames(protocol) if frame.facts[0].of == "vote"]
     clauses = tuple(Clause(frame, (len(frame.literals) - 1,)) for frame in frames)
-    printed, _, _ = declare_relational_invariant(protocol, RelationalInvariant(clauses, {}), frozenset())
+    printed = phrase_invariant(protocol, Invariant(clauses, {}), frozenset()).declarations
     parsed = append_clauses(protocol, printed).properties
     assert parsed
     assert [show(claim.expression) for claim in parsed] == [show(clause.expression) for clause in printed]
@@ -53,12 +52,12 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
     protocol = make_election("ballot", "(0, none)", guard="late(data)", extra="define late(b: ballot): b.round > 0")
     frame = build_frames(protocol)[0]
     at = next(at for at in range(len(frame.literals)) if "late" in show(frame.literal_expression(at)))
-    invariant = RelationalInvariant((Clause(frame, (at,)),), {})
+    invariant = Invariant((Clause(frame, (at,)),), {})
 
-    monkeypatch.setattr(searches, "RelationalSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
+    monkeypatch.setattr(searches, "InvariantSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
     attempts = Attempts(protocol, ProofOptions((3,)), assumptions, lambda _: None)
-    searches.RelationalStrategy(assumptions, time_share=1.0).run(attempts)
+    searches.Strategy(assumptions, effort=None).run(attempts)
     assert attempts.best is None
 
 

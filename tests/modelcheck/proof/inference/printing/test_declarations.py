@@ -13,19 +13,10 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import make_sample
-from oneleader.modelcheck.proof.inference.candidates import Candidate, Shape, build_shapes
 from oneleader.modelcheck.proof.inference.printing.clause_names import MAX_NAME_LENGTH, slugify
-from oneleader.modelcheck.proof.inference.printing.clause_prose import (
-    ClauseDeclaration,
-    declare_candidate,
-    declare_quorum_lemma,
-)
-from oneleader.modelcheck.proof.inference.printing.word_forms import (
-    affirm_predicate,
-    is_action_name,
-    negate_predicate,
-    with_article,
-)
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate, Shape, build_shapes
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, make_untimed_setting
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
@@ -73,7 +64,7 @@ def read(among: tuple[Shape, ...], lines: list[str]) -> Candidate:
     for shape in among:
         known = {show(atom.expression): index for index, atom in enumerate(shape.atoms)}
         if all(atom in known for atom, _ in wanted):
-            return Candidate(shape, tuple(sorted((known[atom], sign) for atom, sign in wanted)))
+            return Candidate(shape, tuple(sorted(2 * known[atom] + (not sign) for atom, sign in wanted)))
     raise AssertionError(lines)
 
 
@@ -81,10 +72,8 @@ def written(protocol: Protocol, clauses: list[Clause]) -> tuple[ClauseDeclaratio
     words: list[ClauseDeclaration] = []
     taken = {p.name for p in protocol.properties}
     for clause in clauses:
-        if isinstance(clause, Candidate):
-            one = declare_candidate(protocol, taken, clause)
-        else:
-            one = declare_quorum_lemma(protocol, taken, clause)
+        part = clause if isinstance(clause, Candidate) else Lemma(clause, "leader has quorum", "a quorum elected it")
+        one = declare_part(protocol, taken, part, frozenset())
         taken.add(one.name)
         words.append(one)
     return tuple(words)
@@ -135,18 +124,13 @@ OFFER = (
     "sender == p1 and receiver == p2 and final == true and whom == {}"
 )
 ROLES = {
-    ("p1.is_ready", "p1.hears_others"): "does not hear others, so is ready",
-    ("p1.taking_part", "not p1.colour == green"): "its colour is green, so taking part",
-    ("p1.taking_part", "not p2.hears_others"): "hears others, so every other is taking part",
-    ("p2.taking_part", "not p1.phase == busy"): "busy, so every other is taking part",
-    ("not p1.owned_by == none", "p1.phase == idle"): "owned by nobody, so idle",
-    ("p1.owned_by == p2", "p1.phase == idle"): "not idle, so owned by every other",
-    ("not p1.parent == p2", "not p2.owned_by == p1"): "owned by another, so that one's parent is not it",
-    ("p1.age < p1.seen[p2]", "not p1.phase == done"): "done, so its age is below its seen of every other",
-    ("up(p1) and (p1.phase == done and p1.is_ready)", "p1.age < 1"): "its age is at least 1, so leading",
-    ("not up(p1) and (p1.phase == done and p1.is_ready)", "p2.taking_part"): "leading, so every other is taking part",
-    (OFFER.format("p2"), "p1.taking_part"): "offer in flight with final naming the receiver, so taking part",
-    (OFFER.format("p1"), "not p2.is_ready"): "offer in flight with final naming itself, so the receiver is not ready",
+    ("p1.is_ready", "p1.hears_others"): "a condition on is_ready and hears_others for each worker",
+    ("p1.taking_part", "not p2.hears_others"): "a condition on taking_part and hears_others for each pair of workers",
+    ("p1.age < p1.seen[p2]", "not p1.phase == done"): "a condition on phase, age and seen for each pair of workers",
+    (OFFER.format("p2"), "p1.taking_part"): "a condition on taking_part for each offer message",
+    (OFFER.format("p1").removeprefix("not "), "not p2.is_ready"): (
+        "a condition on is_ready and offer messages for each pair of workers"
+    ),
 }
 
 
@@ -155,17 +139,6 @@ def test_clause_roles_are_assigned_for_unfamiliar_spec(lines: tuple[str, str]) -
     protocol = check(Source("untuned.elect", UNTUNED))[0]
     clause = read(build_shapes(protocol, frozenset(), 0), list(lines))
     assert written(protocol, [clause])[0].role == ROLES[lines]
-
-
-def test_english_helpers_negate_verbs_and_choose_articles() -> None:
-    assert negate_predicate("hears leader") == ("does not hear leader", "")
-    assert negate_predicate("watches") == ("does not watch", "")
-    assert negate_predicate("is ready") == ("is not ready", "")
-    assert negate_predicate("busy") == ("not busy", "is")
-    assert affirm_predicate("status") == ("status", "is")
-    assert is_action_name("voted_for")
-    assert not is_action_name("for")
-    assert with_article("owner") == "an owner"
 
 
 # What a clause means -------------------------------------------------------------------------------------------------
@@ -218,7 +191,7 @@ def drawn_clause(shape: Shape, dice: random.Random) -> Candidate | None:
         chosen[dice.choice(binding)] = False
     for _ in range(dice.randint(1, 3)):
         chosen.setdefault(dice.randrange(len(shape.atoms)), dice.random() < 0.5)
-    clause = Candidate(shape, tuple(sorted(chosen.items())))
+    clause = Candidate(shape, tuple(sorted(2 * at + (not sign) for at, sign in chosen.items())))
     bound = {local for atom, sign in clause.parts if atom.binds and not sign for local in atom.variables}
     return clause if bound.issuperset(v for v in clause.used if v in shape.numbers) else None
 
@@ -260,7 +233,7 @@ def test_printing_preserves_meaning_with_two_bound_numbers() -> None:
         for index, atom in enumerate(shape.atoms)
         if atom.binds and isinstance(atom.expression, Compare)
     }
-    clause = Candidate(shape, tuple(sorted((equations[number], False) for number in shape.numbers)))
+    clause = Candidate(shape, tuple(sorted(2 * equations[number] + 1 for number in shape.numbers)))
     setting = make_untimed_setting(loaded("raft"), 2)
     means_the_same(setting, [clause], states_for(setting, random.Random(1), 3))
 

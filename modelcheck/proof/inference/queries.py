@@ -9,14 +9,13 @@ from oneleader.modelcheck.proof.encode.claims import claim_from_expression, enco
 from oneleader.modelcheck.proof.encode.logic import disjunction, subterms
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import base_view
-from oneleader.modelcheck.proof.inference.relational.frames import Clause, Truths
+from oneleader.modelcheck.proof.inference.clause_source import ClauseSource, InvariantPart
+from oneleader.modelcheck.proof.inference.printing.clause_text import candidate_to_expression
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
-from oneleader.modelcheck.proof.inference.relational.small_state import State, quantify_over_self
-from oneleader.modelcheck.proof.inference.relational.small_world import SmallWorld
+from oneleader.modelcheck.proof.inference.small_state import State, quantify_over_self
+from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.modelcheck.semantics.properties import FAILURE
-
-InvariantPart = Clause | Lemma | str
-"""A part of an invariant. A property is represented by its name."""
 
 
 @dataclass(frozen=True)
@@ -34,9 +33,11 @@ ANY_STATE = ""
 class WorldQueries:
     """A small world, with a cache of the literals that have been queried in it."""
 
-    def __init__(self, world: SmallWorld) -> None:
-        self.world = world
+    def __init__(self, world: SmallWorld, source: ClauseSource) -> None:
+        self.world, self._source = world, source
         self.before, self.after = State(world, world.before), State(world, world.after)
+        source.prepare(self.before)
+        source.prepare(self.after)
         self._properties = {claim.name: claim for claim in list_state_properties(world.setting)}
         self._of_steps = {claim.name: claim for claim in list_step_goals(world.setting)}
         self._supposed: dict[InvariantPart, int] = {}
@@ -102,7 +103,9 @@ class WorldQueries:
             if is_asked and claim.expression is not None:
                 return state.among_the_nearest(quantify_over_self(claim.expression, claim.about))
             return self.world.literal(claim.holds(state.view))
-        is_spared = isinstance(part, Lemma) and (part.is_deep if is_asked else part.has_origin)
+        if not isinstance(part, Lemma):
+            return self._source.encode(part, state)
+        is_spared = part.is_deep if is_asked else part.has_origin
         return state.among_the_nearest(part.expression) if is_spared else state.literal(part.expression)
 
     def _reads(self, part: InvariantPart) -> frozenset[str]:
@@ -110,5 +113,8 @@ class WorldQueries:
         if isinstance(part, str):
             claim = self._properties[part]
         else:
-            claim = claim_from_expression(replace(setting, quantified=True), "", part.expression, None)
+            expression = (
+                candidate_to_expression(setting.protocol, part) if isinstance(part, Candidate) else part.expression
+            )
+            claim = claim_from_expression(replace(setting, quantified=True), "", expression, None)
         return frozenset(term.name for term in subterms(claim.holds(base_view(setting))))

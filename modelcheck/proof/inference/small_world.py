@@ -1,8 +1,9 @@
 """Encode the steps between two small states in a SAT solver.
 
-A small world has a few processes, small numbers, and a few distinct payloads per message type, on any links. A
-counterexample to induction rarely needs more than the delivered message and those that the clause mentions. If it does,
-a non-inductive clause is accepted here, and the final proof rejects it.
+A small world has a few processes, a few numbers, and a few distinct payloads per message type, on any links. On a
+network with queues, a payload starts with the message's position. A counterexample to induction rarely needs more than
+the delivered message and those that the clause mentions. If it does, a non-inductive clause is accepted here, and the
+final proof rejects it.
 """
 
 from __future__ import annotations
@@ -13,17 +14,22 @@ from functools import partial
 from itertools import combinations, pairwise, product
 
 import numpy as np
+from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims, make_history_claim
+from oneleader.modelcheck.proof.encode.clocks import clock_symbols
 from oneleader.modelcheck.proof.encode.expressions import finite_values
+from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import (
     BOOL,
     NUMERIC,
+    POSITION,
     TRUE,
     Term,
     apply,
+    at_most,
     conjunction,
     disjunction,
     equal,
@@ -47,18 +53,19 @@ from oneleader.modelcheck.proof.encode.setting import (
     quorum_sort,
 )
 from oneleader.modelcheck.proof.encode.steps import encode_steps
-from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
+from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members
-from oneleader.modelcheck.proof.inference.relational.any_quorums import iter_intersection_axioms, list_possible_quorums
-from oneleader.modelcheck.proof.inference.relational.bounded_numbers import OrderEncodingBuilder
-from oneleader.modelcheck.proof.inference.relational.frames import Truths
+from oneleader.modelcheck.proof.inference.any_quorums import iter_intersection_axioms, list_possible_quorums
+from oneleader.modelcheck.proof.inference.bounded_numbers import OrderEncodingBuilder
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.protocol import (
     OnMessage,
 )
+from oneleader.spec.types import IntType
 
+Truths = NDArray[np.bool_]
 Payload = tuple[Term, ...]
-INITIAL_STEP_NAME = "the beginning"
+INITIAL_STEP_NAME = "initialization"
 PAYLOAD_SLOTS = 3
 """The number of distinct payloads per message type, and of distinct tokens in the leader history."""
 
@@ -77,16 +84,16 @@ class Step:
 
 
 class SmallWorld:
-    """The small world of a setting whose network is a monotonic message set.
+    """The small world of a setting, in which a number has one of the sorted values `numbers`.
 
     Raises:
         UnprovableError: The spec uses a feature that the encoding does not support.
         MissingSolverError: No SAT solver is installed.
     """
 
-    def __init__(self, setting: Setting, most: int) -> None:
+    def __init__(self, setting: Setting, numbers: Sequence[int]) -> None:
         self.setting = setting
-        self.clauses = OrderEncodingBuilder(setting, most)
+        self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting))
         self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
         self._meanings = define_exact_quorums(setting)
@@ -172,7 +179,8 @@ class SmallWorld:
         enabled, event = [unit.enabled], unit.handler.event if unit.handler is not None else None
         if isinstance(event, OnMessage):  # By symmetry, deliver the payload in the first slot.
             first = self.slots[f"sent/{event.message}"][0]
-            enabled += [equal(term, other) for term, other in zip(unit.constants[2:], first, strict=False)]
+            payload = sorted(unit.constants[2 : 2 + len(first)], key=lambda term: term.sort != POSITION)
+            enabled += map(equal, payload, first)
         for kind, further in self.further.items():
             involved = [term for term in unit.constants if term.sort == process_sort(kind)]
             enabled += [negation(further.has(term)) for term in involved]
@@ -183,14 +191,24 @@ class SmallWorld:
                 ]
         for sending in unit.sent:
             for receiver in self.setting.processes[self.setting.messages[sending.message].receiver]:
-                slots = self.slots[f"sent/{sending.message}"]
-                has_room = disjunction(conjunction(map(equal, sending.carries(receiver), slot)) for slot in slots)
-                enabled.append(implication(sending.to(receiver), has_room))
+                enabled.append(implication(sending.to(receiver), self._has_room(unit, sending, receiver)))
         for name, slots in self.slots.items():
             if not (isinstance(event, OnMessage) and name.endswith(f"sent/{event.message}")) and len(slots) > 1:
                 enabled.append(self._precedes(slots[0], slots[1]))
         after = unit.after(self.before)
         return self._encode_step(unit.name, after, conjunction(enabled), unit.fails, frozenset(unit.changes))
+
+    def _has_room(self, unit: Unit, sending: SendEffect, receiver: Term) -> Term:
+        """Return the formula that some slot has the payload of a message that a step sends."""
+        symbol, message = f"sent/{sending.message}", self.setting.messages[sending.message]
+        link, cases = (actor_term(message.sender), receiver), []
+        for slot in self.slots[symbol]:
+            conditions = list(map(equal, sending.carries(receiver)[::-1], slot[::-1]))
+            if self.setting.has_positions:
+                end = self.before(f"end/{message.sender}/{message.receiver}", link)
+                conditions += [at_most(end, slot[0]), unit.after(self.before)(symbol, (*link, *slot))]
+            cases.append(conjunction(conditions))
+        return disjunction(cases)
 
     def _encode_step(self, name: str, after: View, enabled: Term, fails: Term, changes: frozenset[str] | None) -> Step:
         taken, failure = self.clauses.fresh(), self.literal(fails)
@@ -222,7 +240,7 @@ class SmallWorld:
         (ballot, owner), everyone = arguments, self.setting.processes[kind]
         return disjunction(
             conjunction((equal(ballot, number(value)), equal(owner, everyone[value % len(everyone)])))
-            for value in range(self.clauses.most + 1)
+            for value in self.clauses.numbers
         )
 
     def _expand_quantifiers(self, part: Term) -> Term:
@@ -261,3 +279,14 @@ class SmallWorld:
                 term: value for term, value in zip(held[0].arguments[::-1], slot[::-1], strict=False) if term in bound
             }
             yield from self._iter_slot_instances(bound - chosen.keys(), substitute(body, chosen))
+
+
+def _list_clock_ranges(setting: Setting) -> dict[str, range]:
+    """Return all values of each clock, by the names of its symbols before and after a step."""
+    clocks = clock_symbols(setting)
+    return {
+        f"{prefix}{kind.name}.{variable.name}": range(variable.type.low, variable.type.high + 1)
+        for kind in setting.protocol.kinds
+        for variable, prefix in product(kind.variables, ("", POST_STATE_PREFIX))
+        if f"{kind.name}.{variable.name}" in clocks and isinstance(variable.type, IntType)
+    }

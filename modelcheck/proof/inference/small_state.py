@@ -10,9 +10,7 @@ from typing import assert_never
 import numpy as np
 
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_expression
-from oneleader.modelcheck.proof.encode.logic import (
-    Term,
-)
+from oneleader.modelcheck.proof.encode.logic import POSITION, Term
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL
 from oneleader.modelcheck.proof.encode.setting import View
 from oneleader.modelcheck.proof.encode.values import Symbolic, as_members, from_columns
@@ -27,8 +25,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     everyone,
     list_fact_types,
 )
-from oneleader.modelcheck.proof.inference.relational.frames import Truths
-from oneleader.modelcheck.proof.inference.relational.small_world import SmallWorld
+from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Apply,
@@ -73,6 +70,10 @@ class State:
         self._alike: dict[Expression, tuple[int, tuple[int, ...]]] = {}
         self._facts = list_fact_types(world.setting.protocol)
         self._instances = {fact.name: list(self._iter_instances(fact)) for fact in self._facts}
+        self._reading: list[tuple[Table, Table, Table]] = []
+
+    def encode_tables(self) -> None:
+        """Encode the literals that `tables` reads. This must precede the query whose model is decoded."""
         self._reading = [self._read(fact) for fact in self._facts]
 
     def among_the_nearest(self, expression: Expression) -> int:
@@ -211,7 +212,7 @@ class State:
                 case Form.MESSAGE | Form.LED:
                     symbol = "led" if fact.form is Form.LED else f"sent/{fact.of}"
                     for slot in slots[symbol]:
-                        columns, carried = iter(slot), []
+                        columns, carried = (term for term in slot if term.sort != POSITION), []
                         for local in fact.bound[count:]:
                             parts = tuple(next(columns) for _ in setting.columns(local.type))
                             carried.append(from_columns(setting, parts, local.type))
@@ -257,7 +258,7 @@ class State:
             case (EnumType(values) as of) | OptionType(EnumType(values) as of):
                 yield from ((encode_table_value(value, of), Constant(value, of), {}) for value in values)
             case NatType() | IntType() | NumberType():
-                yield from ((value, Constant(value, NAT), {}) for value in range(1, self.world.clauses.most + 1))
+                yield from ((value, Constant(value, NAT), {}) for value in self.world.clauses.numbers if value)
             case _:
                 raise TypeError(f"no column is a {column.type}")
 

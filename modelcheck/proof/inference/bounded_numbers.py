@@ -1,10 +1,12 @@
 """Convert formulas over small numbers to CNF with the order encoding.
 
-With many numbers, this needs far fewer clauses than the axioms of their order.
+With many numbers, this needs far fewer clauses than the axioms of their order, and no congruence axioms.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
 from oneleader.modelcheck.proof.encode.logic import Term
@@ -14,11 +16,14 @@ from oneleader.modelcheck.proof.encode.setting import Setting
 
 
 class OrderEncodingBuilder(CnfBuilder):
-    """A CNF builder for numbers from 0 to `most`, with one variable for each statement `number <= bound`."""
+    """A CNF builder with one variable for each statement `number <= bound`.
 
-    def __init__(self, setting: Setting, most: int) -> None:
+    Every number has one of the sorted values `numbers`, unless `ranges` has other values for its symbol.
+    """
+
+    def __init__(self, setting: Setting, numbers: Sequence[int], ranges: Mapping[str, Sequence[int]]) -> None:
         super().__init__(setting)
-        self.most = most
+        self.numbers, self._ranges = numbers, ranges
         self._within: dict[Term, list[int]] = {}
         self._compared: dict[tuple[Term, Term, int], int] = {}
 
@@ -31,18 +36,20 @@ class OrderEncodingBuilder(CnfBuilder):
             return -self._compared[right, left, -limit - 1]
         if (left, right, limit) not in self._compared:
             literal = self._compared[left, right, limit] = self.fresh()
-            factor = split_factor(right)[1]
-            for value in range(0, factor * self.most + 1, factor):
+            unknown, factor = split_factor(right)
+            assert unknown is not None
+            for value in (factor * item for item in self._ranges.get(unknown.name, self.numbers)):
                 self.add(-literal, -self._is_within(right, value), self._is_within(left, value + limit))
                 self.add(literal, self._is_within(right, value - 1), -self._is_within(left, value + limit))
         return self._compared[left, right, limit]
 
     def _is_within(self, base: Term | None, bound: int) -> int:
-        of, factor = split_factor(base)
-        assert of is not None
-        if of not in self._within:
-            self._within[of] = [self.fresh() for _ in range(self.most)]
-            for lower, higher in pairwise(self._within[of]):
+        unknown, factor = split_factor(base)
+        assert unknown is not None
+        values = self._ranges.get(unknown.name, self.numbers)
+        if unknown not in self._within:
+            literals = [self.fresh() for _ in values[1:]]
+            for lower, higher in pairwise(literals):
                 self.add(-lower, higher)
-        bound //= factor
-        return -TRUE_LITERAL if bound < 0 else TRUE_LITERAL if bound >= self.most else self._within[of][bound]
+            self._within[unknown] = [-TRUE_LITERAL, *literals, TRUE_LITERAL]
+        return self._within[unknown][bisect_right(values, bound // factor)]

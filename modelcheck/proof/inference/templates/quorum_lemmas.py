@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.inference.atom import equality, substitute_part, substitute_self
-from oneleader.modelcheck.proof.inference.invariant_atoms import build_atoms
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.templates.invariant_atoms import build_atoms
 from oneleader.spec.protocol import (
     Apply,
     Comprehension,
@@ -24,13 +25,12 @@ WHO, TOKEN, MEMBER = -20, -21, -22
 """The variable identities of the supported process, of its fencing token, and of a quorum member."""
 
 
-def build_quorum_lemmas(protocol: Protocol) -> list[Expression]:
-    """Return candidates stating that each past leader has a quorum whose members all satisfy some atom."""
+def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield candidates stating that each past leader has a quorum whose members all satisfy some atom."""
     leader = protocol.leader
     if leader is None:
-        return []
+        return
     who, token = Local(WHO, "n", ProcessType(leader.kind)), Local(TOKEN, "t", NAT)
-    lemmas: list[Expression] = []
     for definition in protocol.definitions:
         if definition.kind is None and definition.name.partition(":")[0] == "quorum":
             of = definition.parameters[0].type
@@ -39,9 +39,11 @@ def build_quorum_lemmas(protocol: Protocol) -> list[Expression]:
             if leader.elected_by is not None and leader.elected_by.type == of:
                 # Replace the leader's current token with the token that it led with.
                 voter_sets.insert(0, substitute_self(substitute_part(leader.elected_by, leader.token, token), who))
-            quorums = (Apply(definition.name, None, (voters,), BOOL) for voters in voter_sets)
-            lemmas += (LeaderQuantification(Quantifier.FORALL, who, token, quorum) for quorum in quorums)
-    return lemmas
+            for voters in voter_sets:
+                claim = LeaderQuantification(
+                    Quantifier.FORALL, who, token, Apply(definition.name, None, (voters,), BOOL)
+                )
+                yield Lemma(claim, "leader has quorum", "a quorum supports each past or present leader", is_deep=True)
 
 
 def _iter_voter_sets(protocol: Protocol, of: SetType, who: Local, token: Local) -> Iterator[Expression]:

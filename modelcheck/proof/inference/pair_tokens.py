@@ -11,6 +11,7 @@ from dataclasses import replace
 from oneleader.modelcheck.proof.inference.atom import substitute_self
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Arithmetic,
     Compare,
@@ -18,6 +19,7 @@ from oneleader.spec.protocol import (
     Comprehension,
     Everyone,
     Expression,
+    LeaderQuantification,
     Operator,
     Protocol,
     Quantifier,
@@ -50,3 +52,7 @@ def make_token_bound(original: Protocol, reduced: Protocol) -> Lemma:
 
     role = "no past leader had a higher token than it would have now"
     return Lemma(state_for(reduced), "tokens only rise", role, printed=state_for(original))
+
+
+def mentions_past_leaders(expression: Expression) -> bool:
+    return any(isinstance(part, LeaderQuantification) for part in walk_nodes(expression))

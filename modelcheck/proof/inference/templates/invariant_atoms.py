@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import permutations, product
+from operator import eq, lt
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.atom import (
     Atom,
     Sample,
-    Test,
     between,
     conjoin_expressions,
     equality,
@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.inference.atom import (
     is_narrow,
     substitute_self,
 )
-from oneleader.modelcheck.proof.inference.message_atoms import (
+from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     incoming_message_atoms,
     message_atoms,
     open_ended_message_atoms,
@@ -87,11 +87,7 @@ def build_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple
         *_history_atoms(protocol, processes, numbers),
         *_order_atoms(protocol, processes),
     ]
-    return tuple({atom_key(atom): atom for atom in atoms}.values())
-
-
-def atom_key(atom: Atom) -> str:
-    return repr(atom.expression)
+    return tuple({repr(atom.expression): atom for atom in atoms}.values())
 
 
 def _iter_locations(
@@ -158,10 +154,7 @@ def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
         assert value is not None
         for first in terms:
             if first.expression in numbers or first.forgotten == value:
-                is_it = _make_comparison_test(
-                    Comparison.EQUAL, first, _make_constant(value), len(first.variables), False
-                )
-                yield Atom(equality(first.expression, Constant(value, NAT)), first.variables, is_it)
+                yield _make_comparison(Comparison.EQUAL, first, _make_constant(value))
     terms += literals
     for index, first in enumerate(terms):
         for other in terms[index + 1 :]:
@@ -169,20 +162,10 @@ def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
                 continue
             if first.narrow is not None and other.narrow is not None and first.narrow != other.narrow:
                 continue
-            cut = len(first.variables)
-            whole = (*first.variables, *other.variables)
             binds = first.expression in numbers and not isinstance(other.expression, Local | Constant)
-            for comparison, left, right, swapped in (
-                (Comparison.LESS, first, other, False),
-                (Comparison.LESS, other, first, True),
-                (Comparison.EQUAL, first, other, False),
-            ):
-                yield Atom(
-                    Compare(comparison, left.expression, right.expression),
-                    whole,
-                    _make_comparison_test(comparison, first, other, cut, swapped),
-                    binds and comparison is Comparison.EQUAL,
-                )
+            yield _make_comparison(Comparison.LESS, first, other)
+            yield _make_comparison(Comparison.LESS, other, first)
+            yield _make_comparison(Comparison.EQUAL, first, other, binds)
 
 
 def _make_constant(value: int) -> _NumericTerm:
@@ -199,15 +182,14 @@ def _get_reset_value(protocol: Protocol, place: Expression) -> int | None:
     return None if is_kept or not isinstance(variable.initial, int) else variable.initial
 
 
-def _make_comparison_test(
-    comparison: Comparison, left: _NumericTerm, right: _NumericTerm, cut: int, swapped: bool
-) -> Test:
-    first, second = left.value, right.value
-    if comparison is Comparison.EQUAL:
-        return lambda s, v: first(s, v[:cut]) == second(s, v[cut:])
-    if swapped:
-        return lambda s, v: second(s, v[cut:]) < first(s, v[:cut])
-    return lambda s, v: first(s, v[:cut]) < second(s, v[cut:])
+def _make_comparison(comparison: Comparison, left: _NumericTerm, right: _NumericTerm, binds: bool = False) -> Atom:
+    compare, cut = eq if comparison is Comparison.EQUAL else lt, len(left.variables)
+    return Atom(
+        Compare(comparison, left.expression, right.expression),
+        (*left.variables, *right.variables),
+        lambda s, v: compare(left.value(s, v[:cut]), right.value(s, v[cut:])),
+        binds,
+    )
 
 
 def find_compared_constants(protocol: Protocol) -> set[int]:

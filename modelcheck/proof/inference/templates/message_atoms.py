@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import product
-from math import prod
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.atom import (
@@ -42,9 +41,6 @@ from oneleader.spec.types import (
     Value,
     is_number,
 )
-
-MAX_PATTERNS = 12
-"""If a message has more argument patterns than this, only patterns that fix at most one argument are used."""
 
 
 def find_self_sent_messages(protocol: Protocol) -> frozenset[str]:
@@ -134,17 +130,6 @@ def _can_bind_number(message: Message, of: Type) -> bool:
     return is_number(of) and (not is_narrow(of) or all(is_narrow(o) for _, o in message.parameters if is_number(o)))
 
 
-def list_messages_with_many_patterns(
-    protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]
-) -> list[str]:
-    """Return the names of the messages that have more than `MAX_PATTERNS` patterns over these variables."""
-    return [
-        message.name
-        for message in protocol.messages
-        if prod(map(len, _list_fillings(message, processes, numbers))) > MAX_PATTERNS
-    ]
-
-
 def _list_fillings(message: Message, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> list[list[Filling]]:
     """Return the possible patterns of each argument, starting with the wildcard."""
     ranges: list[list[Filling]] = []
@@ -171,8 +156,6 @@ def _list_patterns(
     message: Message, processes: tuple[Local, ...], numbers: tuple[Local, ...]
 ) -> list[tuple[Filling, ...]]:
     patterns = list(product(*_list_fillings(message, processes, numbers)))
-    if len(patterns) > MAX_PATTERNS:
-        patterns = [pattern for pattern in patterns if sum(part is not None for part in pattern) <= 1]
     if numbers and _carries_number(message):
         # Exactly one numeric argument is bound to the variable.
         patterns = [

@@ -1,0 +1,53 @@
+"""Turn inferred clauses into `invariant` declarations of the spec language, each with a name and a description."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from itertools import chain, count
+
+from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.inference.printing.clause_names import describe_part
+from oneleader.modelcheck.proof.inference.printing.clause_text import ClauseWriter, candidate_to_expression
+from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
+from oneleader.spec.format import format_source
+from oneleader.spec.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
+from oneleader.spec.protocol import Expression, FaultKind, Protocol
+from oneleader.spec.show import show
+from oneleader.spec.source import Source
+
+
+@dataclass(frozen=True)
+class ClauseDeclaration:
+    """A clause ready to be pasted into a spec."""
+
+    name: str
+    role: str
+    expression: Expression
+    without: frozenset[FaultKind] = frozenset()
+    """The faults under which the clause is not claimed to hold."""
+
+    @property
+    def text(self) -> str:
+        """The declaration in canonical format, ending in a newline."""
+        header = f' "{self.role}"' if self.role else ""
+        header += f" without {', '.join(sorted(kind.value for kind in self.without))}" if self.without else ""
+        return format_source(Source("", f"invariant {self.name}{header}: {show(self.expression)}\n"))
+
+
+def declare_part(
+    protocol: Protocol, taken: Collection[str], part: Clause | Candidate | Lemma, without: frozenset[FaultKind]
+) -> ClauseDeclaration:
+    """Build the declaration of a part of an invariant, with a name that is neither in `taken` nor in the spec."""
+    unusable = {*taken, *RESERVED, *BUILT_IN, *STANDARD_PROPERTIES, LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT}
+    unusable |= {item.name for item in protocol.properties} | {item.name for item in protocol.messages}
+    unusable |= {item.name for kind in protocol.kinds for item in kind.variables}
+    unusable |= {item.name for item in protocol.definitions}
+    stem, role = describe_part(part)
+    name = next(name for name in chain([stem], (f"{stem}_{number}" for number in count(2))) if name not in unusable)
+    if isinstance(part, Candidate):
+        return ClauseDeclaration(name, role, candidate_to_expression(protocol, part), without)
+    expression = part.printed if isinstance(part, Lemma) and part.printed is not None else part.expression
+    return ClauseDeclaration(name, role, ClauseWriter(protocol).renamed(expression), without)

@@ -1,0 +1,238 @@
+"""Supply the clauses of frames, and the lemmas that hold in sampled states.
+
+Short clauses come from `minimal_clauses`. Longer ones are generalized from a counterexample to induction (CTI) as a
+last resort, because most of them hold only in the samples.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import islice, product
+
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.inference.atom import Sample, make_sample
+from oneleader.modelcheck.proof.inference.clause_source import (
+    FIRST_SIZE,
+    LARGER_SIZE,
+    ClauseSource,
+    InvariantPart,
+    Rank,
+)
+from oneleader.modelcheck.proof.inference.generalization import KnownRows, iter_bits, iter_hitting_sets, pack_rows
+from oneleader.modelcheck.proof.inference.pair_tokens import mentions_past_leaders
+from oneleader.modelcheck.proof.inference.relational import lemmas
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
+from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_constant_lemmas, iter_quorum_lemmas
+from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
+from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
+from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
+from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
+from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
+from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models
+from oneleader.modelcheck.proof.inference.small_state import State
+from oneleader.modelcheck.proof.inference.small_world import Truths
+from oneleader.modelcheck.proof.parallel import map_distributed
+from oneleader.modelcheck.semantics import model as semantics
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec.protocol import Protocol
+
+MAX_CLAUSES_PER_FRAME = 4
+"""The maximum number of clauses of one frame that are offered to exclude one CTI."""
+MAX_LITERALS = 4
+MAX_GENERALIZED_CTIS = 300
+"""The search gives up after generalizing this many CTIs."""
+MIN_LARGEST_NUMBER = 4
+"""A small world has the numbers up to the largest that was sampled, but at least up to this one if `Effort` allows."""
+
+
+@dataclass(frozen=True)
+class Effort:
+    """The sizes of the search's inputs.
+
+    Attributes:
+        steps_by_size: The number of random steps to sample at each size.
+        largest_number: The limit on the largest number of a small world.
+        lemma_samples: The number of sampled states used to refute lemmas. The small worlds refute the rest.
+    """
+
+    steps_by_size: Mapping[int, int]
+    largest_number: int
+    lemma_samples: int
+
+
+ELECTION_EFFORT = Effort({1: 20, 2: 200, 3: 1200, 4: 800, 5: 200}, 3, 12)
+CONSENSUS_EFFORT = Effort({1: 50, 2: 500, 3: 2500, 4: 3000, 5: 1000}, 9, 30)
+"""The effort for specs with Paxos-like acceptors, whose invariants relate several ballots."""
+
+
+class FrameClauses(ClauseSource):
+    """The clauses of a spec's frames, and its lemmas. Creating it samples states.
+
+    Args:
+        settings: The setting for each size. It must be untimed, with a monotonic message set as its network.
+        singletons: The kinds that have exactly one process.
+        has_history: Whether clauses may mention past leaders.
+
+    Raises:
+        UnprovableError: The spec has too many frames.
+    """
+
+    ranks = tuple(Rank)
+
+    def __init__(self, settings: Mapping[int, Setting], singletons: frozenset[str], has_history: bool) -> None:
+        protocol, self._effort = settings[FIRST_SIZE].protocol, ELECTION_EFFORT
+        if lemmas.has_paxos_acceptors(protocol):
+            self._effort, self.sizes = CONSENSUS_EFFORT, (*self.sizes, LARGER_SIZE)
+        self.templates = frames = [
+            frame
+            for frame in build_frames(protocol)
+            if has_history or all(fact.form is not Form.LED for fact in frame.facts)
+        ]
+        self._samples = _sample_states(settings, self._effort.steps_by_size)
+        samples = [
+            item
+            for group in self._samples.values()
+            for item in group
+            if all(abs(number) < TABLE_NUMBER_LIMIT for number in item.numbers)
+        ]
+        tables = build_tables(protocol, samples)
+        generated = _generate_lemmas(protocol, samples, tables, self._effort)
+        self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
+        self.sample_count = len(samples)
+        self._minimal = {frame: MinimalClauses(frame) for frame in frames}
+        for tracker in self._minimal.values():
+            tracker.learn(tables)
+        self._known = {frame: KnownRows() for frame in frames}
+        self._pending = [tables]
+        """The states that `_known` lacks. Most searches never need it."""
+        self._generalized_count = 0
+
+    def list_numbers(self, size: int) -> range:
+        sampled = max((number for sample in self._samples[size] for number in sample.numbers), default=0)
+        return range(min(max(sampled, MIN_LARGEST_NUMBER), self._effort.largest_number) + 1)
+
+    def weigh(self, part: InvariantPart) -> tuple[Rank, int, int, int]:
+        """Return the rank, then the counts of literals, of facts other than processes, and of values."""
+        if isinstance(part, lemmas.Lemma):
+            return Rank.ORIGIN if part.has_origin else Rank.NEAR, 2, 3, 0
+        if not isinstance(part, Clause):
+            return Rank.PROPERTY, 0, 0, 0
+        length, facts = len(part.literals), part.frame.facts
+        if part.is_generalized:
+            rank = Rank.GENERALIZED
+        elif len(facts) == 1:
+            rank = Rank.NEAR if length < 3 else Rank.JOINED
+        else:
+            rank = Rank.FAR if part.frame.joined is None else (Rank.NEAR, Rank.JOINED, Rank.LONG)[length - 1]
+        return rank, length, sum(fact.form is not Form.PROCESS for fact in facts), len(part.spoken)
+
+    def prepare(self, state: State) -> None:
+        state.encode_tables()
+
+    def encode(self, clause: Clause, state: State) -> int:
+        return state.literal(clause.expression)
+
+    def find_excluding_clauses(self, state: State, model: Truths, rank: Rank) -> list[Clause]:
+        tables = state.tables(model)
+        clauses = [
+            clause
+            for frame, tracker in self._minimal.items()
+            if self.weigh(Clause(frame, (0,)))[0] <= rank
+            for clause in tracker.find_excluding_clauses(tables, MAX_CLAUSES_PER_FRAME)
+            if self.weigh(clause)[0] <= rank
+        ]
+        if clauses or rank is not Rank.GENERALIZED or self._generalized_count == MAX_GENERALIZED_CTIS:
+            return clauses
+        self._generalized_count += 1
+        return list(dict.fromkeys(self._iter_generalized_clauses(tables)))
+
+    def _iter_generalized_clauses(self, tables: Tables) -> Iterator[Clause]:
+        """Yield a shortest clause for each choice of facts in a state that some clause excludes."""
+        for frame, known in self._update_known().items():
+            for false in pack_rows(frame.false_in(tables)) if known.rows else ():
+                choices = known.list_choices(0, -1, false)
+                masks = (mask for size in range(MAX_LITERALS) for mask in iter_hitting_sets(choices, size + 1))
+                yield from (Clause(frame, tuple(iter_bits(mask)), is_generalized=True) for mask in islice(masks, 1))
+
+    def _update_known(self) -> dict[Frame, KnownRows]:
+        for (frame, known), tables in product(self._known.items(), self._pending):
+            known.add(pack_rows(~frame.false_in(tables)))
+        self._pending = []
+        return self._known
+
+    def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
+        tables = state.tables(model)
+        for tracker in self._minimal.values():
+            tracker.learn(tables)
+        if is_deep:
+            self._pending.append(tables)
+
+    def holds(self, clause: Clause) -> bool:
+        if clause.is_generalized:
+            return self._update_known()[clause.frame].holds(clause.literals)
+        return self._minimal[clause.frame].holds(clause)
+
+    def save(self) -> object:
+        learned = [tracker.learned for tracker in self._minimal.values()]
+        return self._generalized_count, learned, [known.rows for known in self._update_known().values()]
+
+    def restore(self, saved: tuple[int, list[bytes], list[frozenset[int]]]) -> None:
+        self._generalized_count, learned, rows = saved
+        for frame, frame_learned, frame_rows in zip(self._minimal, learned, rows, strict=True):
+            self._minimal[frame].restore_learned(frame_learned)
+            self._known[frame].add(frame_rows)
+
+
+def is_relational(protocol: Protocol) -> bool:
+    """Return whether the search is meant for a protocol: an election that counts votes, or one that resembles Paxos."""
+    counts_votes = bool(list_collected_messages(protocol) or lemmas.find_quorum_sets(protocol))
+    return (protocol.leader is not None and counts_votes) or lemmas.has_paxos_acceptors(protocol)
+
+
+def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, int]) -> dict[int, list[Sample]]:
+    models = {size: sample_initial_models(setting) for size, setting in settings.items()}
+
+    def walk_size(size: int) -> list[list[semantics.State]]:
+        return [list(sample_long_walks(model, steps_by_size[size] // len(models[size]) + 1)) for model in models[size]]
+
+    sizes = sorted(settings, key=lambda size: -steps_by_size[size])
+    return {
+        size: [make_sample(model, state) for model, walk in zip(models[size], states, strict=True) for state in walk]
+        for size, states in zip(sizes, map_distributed(walk_size, sizes, ("long walks", settings)), strict=True)
+    }
+
+
+def _generate_lemmas(
+    protocol: Protocol, samples: Sequence[Sample], tables: Tables, effort: Effort
+) -> list[lemmas.Lemma]:
+    """Return the candidate lemmas that hold in the samples."""
+    busy = sorted(
+        (item for item in samples if any(item.sent.values())), key=lambda item: -sum(map(len, item.sent.values()))
+    )
+    checked = busy[: len(busy) // 2 : len(busy) // (2 * effort.lemma_samples) + 1]
+    if lemmas.has_paxos_acceptors(protocol):
+        unchecked, mined = _generate_consensus_lemmas(protocol, build_tables(protocol, busy))
+    else:
+        inclusions = list(find_inclusions(protocol, tables))
+        unchecked = [*iter_quorum_lemmas(protocol, inclusions), *iter_constant_lemmas(protocol)]
+        mined = [item.lemma for item in inclusions]
+    return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
+
+
+def _generate_consensus_lemmas(protocol: Protocol, tables: Tables) -> tuple[list[lemmas.Lemma], list[lemmas.Lemma]]:
+    """Return the lemmas that remain to be checked against samples, and those that hold in `tables`.
+
+    Only the most common origin of values is used, because each further origin would take as long again.
+    """
+    copies = list(lemmas.iter_origin_lemmas(protocol, tables))
+    origins = [item for item, _ in Counter(origin for origin, _ in copies).most_common(1)]
+    others = [*lemmas.iter_ownership_lemmas(protocol), *lemmas.iter_quorum_reached_lemmas(protocol)]
+    for origin in origins:
+        others += [
+            item
+            for generate in (lemmas.iter_superseded_lemmas, lemmas.iter_chosen_value_lemmas, lemmas.iter_support_lemmas)
+            for item in generate(protocol, origin)
+        ]
+    return others, [item for origin, item in copies if origin in origins]
