@@ -57,10 +57,13 @@ def test_clause_atoms_can_refer_to_different_messages():
 
 
 @pytest.mark.slow
-def test_existential_hypothesis_does_not_mask_violation():
-    world, _, shape = make_lock_service_world()
-    hypothesis, clause = make_clause(shape, (GRANTED, False), (AHEAD, True)), make_clause(shape, (AHEAD, False))
-    assert not is_inductive(world, clause, [hypothesis, clause])
+def test_grants_stay_in_order_only_if_none_exceeds_the_last_token():
+    world, source, shape = make_lock_service_world()
+    ordered = make_clause(shape, (AHEAD, False), ("t < u", True))
+    pair = next(item for item in source.templates if len(item.processes) == 4 and item.numbers)
+    bounded = make_clause(pair, (GRANTED.replace("p2", "p3"), False), ("p3.last_token < t", False))
+    assert not is_inductive(world, ordered, [ordered])
+    assert is_inductive(world, ordered, [ordered, bounded])
 
 
 @pytest.mark.slow
@@ -78,7 +81,7 @@ def test_clauses_are_equal_up_to_renaming():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("low", "high"), [(0, 1000), (-9, -5)])
+@pytest.mark.parametrize(("low", "high"), [(0, 1000), (-9, 0)])
 def test_small_world_has_the_large_and_negative_constants_of_the_spec(low, high):
     invariant = make_search(api.parse(COUNTER.format(low=low, high=high)), SHORT_TEMPLATES).find_invariant()
     assert any(isinstance(part, Candidate) for part in invariant.parts)
