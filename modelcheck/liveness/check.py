@@ -7,12 +7,14 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from threading import current_thread, main_thread
 
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
-from oneleader.modelcheck.checkpoint.result_cache import compute_cached
+from oneleader.modelcheck.checkpoint.result_cache import compute_cached, is_keeping
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
+from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, LeadsToResult
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError, report_graph_progress
@@ -47,6 +49,7 @@ def check_liveness(
     before: Callable[[Model], None] | None = None,
     prover: RecoveryProver | None = None,
     is_large: bool = False,
+    has_short_searches: bool = False,
 ) -> Iterator[Future]:
     """Check each selected liveness property in spec order, and yield its result.
 
@@ -63,27 +66,45 @@ def check_liveness(
             that are known to need a search. Interrupting it interrupts the first property.
         prover: Tried before the search if the model `is_large`, and otherwise only if the search leaves a question
             open.
+        is_large: Whether proving a `recovers` is probably quicker than searching its graph.
+        has_short_searches: Whether a search probably takes a few seconds at most. One `leads_to` may then be checked
+            out of order, during the proofs.
     """
-    proved: dict[str, RecoversResult] = {}
+    known: dict[str, Future] = {}
     claims = liveness_properties(model)
+
+    def prove_early(prover: RecoveryProver) -> None:
+        recovers = [claim for claim in claims if _is_plain_recovers(claim)]
+        if before is not None:  # The other properties can be compiled during the proofs.
+            before(_omit_properties(model, [claim.name for claim in recovers]))
+        leads_to = next((claim for claim in claims if claim.kind is PropertyKind.LEADS_TO), None)
+        may_overlap = has_short_searches and native and keeping is None and _can_use_second_process(limits)
+        if recovers and leads_to is not None and may_overlap:
+            known.update(try_proofs_in_background(model, recovers, prover, partial(check_early, leads_to)))
+        else:
+            known.update(try_proofs(model, recovers, prover))
+
+    def check_early(claim: Property) -> None:
+        with report_graph_progress(watch and partial(_report_progress, watch, claim)):
+            known[claim.name] = _check_property(model, claim, limits, reductions, native=native)
+        if known[claim.name].stopped is Status.CANCELLED:
+            raise KeyboardInterrupt
+
     for index, claim in enumerate(claims):
         cache_key = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
         tape, failures = None, list[str]()
         try:
             if index == 0 and prover is not None and is_large:
-                if before is not None:  # The other properties can be compiled during the proofs.
-                    before(_omit_properties(model, [other.name for other in claims if _is_plain_recovers(other)]))
-                attempts = (try_proof(model, other, prover) for other in claims if _is_plain_recovers(other))
-                proved = {result.claim.name: result for result in attempts if result is not None}
+                prove_early(prover)
             if index == 0 and before is not None:
-                before(_omit_properties(model, proved))
+                before(_omit_properties(model, known))
             tape = None if keeping is None else keeping.folder / (digest(cache_key)[:32] + SUFFIX)
             with (
                 checkpoint_graphs(tape, limits.seconds, failures.append),
                 report_graph_progress(watch and partial(_report_progress, watch, claim)),
             ):
                 search = partial(_check_property, model, claim, limits, reductions, native=native)
-                outcome = proved.get(claim.name) or compute_cached(cache_key, search, _is_decided)
+                outcome = known.get(claim.name) or compute_cached(cache_key, search, _is_decided)
             if (
                 prover is not None
                 and not is_large
@@ -109,6 +130,14 @@ def liveness_properties(model: Model) -> list[Property]:
         for claim in model.protocol.properties
         if claim.kind not in CHECKED_BY_EXPLORATION and (model.only is None or claim.name in model.only)
     ]
+
+
+def _can_use_second_process(limits: Limits) -> bool:
+    """Return whether the user allows a second core, and this is not a server's thread, which must not fork.
+
+    With a time limit or checkpoints, the order of the properties determines which of them get a result.
+    """
+    return limits.threads > 1 and current_thread() is main_thread() and not limits.seconds and not is_keeping()
 
 
 def _omit_properties(model: Model, names: Collection[str]) -> Model:

@@ -43,7 +43,7 @@ from oneleader.modelcheck.search.answers import (
     with_futures,
 )
 from oneleader.modelcheck.search.engines import Choice, EngineKind, prepare_engine
-from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, precompile_ahead
+from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
 from oneleader.modelcheck.search.reuse import reuse_or_explore
 from oneleader.modelcheck.search.sampling import Sampling, prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
@@ -403,6 +403,7 @@ def explore(
                 # A proof assumes the safety properties, which hash compaction verifies only with high probability.
                 prover=options.recovery_prover if options.choice.fingerprints is None else None,
                 is_large=is_large,
+                has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
             )
         )
         answer, reason = with_futures(liveness, answer, reason, options.spread is not None)

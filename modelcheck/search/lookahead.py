@@ -14,6 +14,8 @@ LONG_SEARCH_STEPS = 200_000
 """For a search with this many steps, it is quicker to skip the unoptimized build."""
 LARGE_SEARCH_STATES = 20_000
 """With this many states, proving a `recovers` is quicker than searching its graph."""
+SHORT_SEARCH_STATES = 200_000
+"""Up to this many states, checking a `leads_to` usually takes a few seconds at most."""
 GROWTH_PER_PROCESS = 10
 """A rough estimate of the factor by which one more process lengthens a search."""
 

@@ -1,0 +1,38 @@
+"""Try to prove the `recovers` properties of a large model, before their state graphs are searched."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import BrokenExecutor
+from dataclasses import replace
+
+from oneleader.modelcheck.liveness.recovers import RecoveryProver, try_proof
+from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.protocol import Property
+
+
+def try_proofs(model: Model, claims: Sequence[Property], prover: RecoveryProver) -> dict[str, RecoversResult]:
+    """Return the results of the properties that the prover decides, by name."""
+    attempts = (try_proof(model, claim, prover) for claim in claims)
+    return {result.claim.name: result for result in attempts if result is not None}
+
+
+def try_proofs_in_background(
+    model: Model, claims: Sequence[Property], prover: RecoveryProver, meanwhile: Callable[[], None]
+) -> dict[str, RecoversResult]:
+    """Run `try_proofs` in another process, and call `meanwhile` in this one.
+
+    If that process dies, nothing is proved, so the search decides the properties.
+    """
+    from oneleader.modelcheck.base.executor import process_pool  # Most checks start no process.
+
+    with process_pool(1) as pool:
+        proofs = pool.submit(try_proofs, model, claims, prover)
+        meanwhile()
+        try:
+            results = proofs.result()
+        except BrokenExecutor:
+            return {}
+    # The results refer to copies of the properties.
+    return {claim.name: replace(results[claim.name], claim=claim) for claim in claims if claim.name in results}
