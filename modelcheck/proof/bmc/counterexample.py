@@ -273,6 +273,8 @@ def find_induction_counterexample(
     if answer == z3.unsat:
         return None
     if answer != z3.sat:
+        if "keyboard" in solver.reason_unknown():  # Z3 intercepted the Ctrl-C signal.
+            raise KeyboardInterrupt
         raise DecodeError(f"the solver gave up: {solver.reason_unknown()}")
     return decode_counterexample(setting, solver.model(), obligation.unit, invariant, properties)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+import z3
 
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, find_induction_counterexample, minimize_state
 from oneleader.modelcheck.proof.bmc.evaluate_claims import ClaimEvaluator
@@ -131,3 +132,10 @@ def test_minimal_drops_irrelevant_history() -> None:
         return (1, 2) in state.led
 
     assert minimize_state(setting, led, shows).led == frozenset({(1, 2)})
+
+
+def test_ctrl_c_that_z3_intercepts_is_raised(monkeypatch):
+    monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
+    monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "interrupted from keyboard")
+    with pytest.raises(KeyboardInterrupt):
+        found(setting_of("raft"))
