@@ -8,7 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 
+from oneleader.modelcheck.checkpoint.result_cache import map_cached
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, DecodeError, find_induction_counterexample
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
@@ -28,6 +30,8 @@ SECONDS = 5.0
 """The time limit of each solver query."""
 MAX_OBLIGATIONS_PER_CLAUSE = 8
 """The maximum number of obligations to try per clause."""
+MIN_CLAUSES_TO_FORK = 20
+"""With fewer clauses, worker processes cost more time than they save."""
 
 
 @dataclass(frozen=True)
@@ -66,7 +70,15 @@ def justify_clauses(
         return _explain_clause(setting, group.told.invariant, dependents, clause, texts)
 
     cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
-    return dict(zip(clauses, map_forked(explain, clauses, cache_key, lambda item: item.fails is not None), strict=True))
+    if len(clauses) >= MIN_CLAUSES_TO_FORK:
+        justifications = map_forked(explain, clauses, cache_key, _has_counterexample)
+    else:
+        justifications = list(map_cached(cache_key, clauses, partial(map, explain), _has_counterexample))
+    return dict(zip(clauses, justifications, strict=True))
+
+
+def _has_counterexample(justification: ClauseJustification) -> bool:
+    return justification.fails is not None
 
 
 def _weaken_obligations(size: ClaimedSize, by_name: dict[str, Obligation], clause: str) -> Iterator[Obligation]:
