@@ -16,6 +16,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from threading import get_ident
 from typing import Self
 
 from oneleader.modelcheck.native import library_cache
@@ -37,6 +38,8 @@ FLAGS = (
 )
 
 _hardest = ContextVar("_hardest", default=OPTIMISED)
+_owner_threads: dict[Path, int] = {}
+"""The thread that first loaded each library."""
 
 
 @contextmanager
@@ -199,11 +202,22 @@ def find_built(target: Target) -> Path | None:
 
 
 def load(path: Path) -> ctypes.CDLL:
-    """Load a library. Raises CompilationError."""
+    """Load a library for use by the current thread. Raises CompilationError.
+
+    A library keeps the modes of its search in global variables, so each further thread gets its own copy."""
+    thread_id = get_ident()
     try:
-        return ctypes.CDLL(str(path))
+        if _owner_threads.setdefault(path, thread_id) == thread_id:
+            return ctypes.CDLL(str(path))
+        return _load_copy(path, thread_id)
     except OSError as problem:  # a cross-compiler, or a file system that is mounted noexec
         raise CompilationError(f"the compiled model cannot be loaded: {problem}") from problem
+
+
+@cache
+def _load_copy(path: Path, thread_id: int) -> ctypes.CDLL:
+    with scratch_directory(writable_cache()) as scratch:
+        return ctypes.CDLL(str(shutil.copy(path, scratch / f"{thread_id}-{path.name}")))
 
 
 def _try_compilers(target: Target) -> Steps:
