@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import BrokenExecutor
+from contextlib import ExitStack
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, try_proof
@@ -23,12 +24,21 @@ def try_proofs_in_background(
 ) -> dict[str, RecoversResult]:
     """Run `try_proofs` in another process, and call `meanwhile` in this one.
 
-    If that process dies, nothing is proved, so the search decides the properties.
+    If that process dies, nothing is proved, so the search decides the properties. If it cannot be started, the proofs
+    run in this process, and `meanwhile` is not called.
     """
-    from oneleader.modelcheck.base.executor import process_pool  # Most checks start no process.
+    # These modules are imported late because most checks start no process.
+    from multiprocessing import current_process
 
-    with process_pool(1) as pool:
-        proofs = pool.submit(try_proofs, model, claims, prover)
+    from oneleader.modelcheck.base.executor import process_pool
+
+    if current_process().daemon:  # A worker of `multiprocessing.Pool` may not have children.
+        return try_proofs(model, claims, prover)
+    with ExitStack() as cleanup:
+        try:
+            proofs = cleanup.enter_context(process_pool(1)).submit(try_proofs, model, claims, prover)
+        except (OSError, NotImplementedError):  # The system refuses to fork, or has no semaphores.
+            return try_proofs(model, claims, prover)
         meanwhile()
         try:
             results = proofs.result()

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import signal
 from dataclasses import dataclass
-from multiprocessing import active_children
+from multiprocessing import active_children, current_process
 
 import pytest
 
@@ -64,6 +65,26 @@ def test_results_keep_their_order_and_unproved_properties_are_searched():
 )
 def test_proofs_stay_in_this_process(limits, has_short_searches):
     assert not check_raft(ChildProver(os.getpid()), limits, has_short_searches=has_short_searches)[EMERGES].is_proved
+
+
+def test_daemonic_process_runs_the_proofs_itself(monkeypatch):
+    monkeypatch.setattr(current_process(), "daemon", True)
+    assert_proofs_run_in_this_process()
+
+
+def test_proofs_run_in_this_process_if_it_cannot_fork(monkeypatch):
+    def refuse_fork():
+        raise OSError(errno.EAGAIN, os.strerror(errno.EAGAIN))
+
+    monkeypatch.setattr(os, "fork", refuse_fork)
+    assert_proofs_run_in_this_process()
+
+
+def assert_proofs_run_in_this_process():
+    results = check_raft(lambda _, claim: claim.name == EMERGES)
+    assert list(results) == [EMERGES, GIVES_UP, HAS_LEADER]
+    assert all(result.holds for result in results.values())
+    assert results[EMERGES].is_proved
 
 
 def test_search_decides_if_the_prover_dies():
