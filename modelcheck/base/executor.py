@@ -13,7 +13,7 @@ from multiprocessing import active_children, get_context, parent_process
 from threading import Thread
 from typing import Any, Literal, TypeVar
 
-from oneleader.modelcheck.base.timeout import suspend_alarms
+from oneleader.modelcheck.base.timeout import defer_interrupts, suspend_alarms
 
 T = TypeVar("T")
 
@@ -29,7 +29,7 @@ class ProcessPool:
 
     def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule one call."""
-        with suspend_alarms():
+        with defer_interrupts():  # The first call starts the executor, which cannot shut down if it is half started.
             return self._executor.submit(function, *arguments)
 
     def map(self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:

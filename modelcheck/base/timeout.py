@@ -131,3 +131,13 @@ def suspend_alarms() -> Iterator[None]:
         yield
     finally:
         _suspensions -= 1
+
+
+@contextmanager
+def defer_interrupts() -> Iterator[None]:
+    """Postpone Ctrl-C and time limits until the end of the block."""
+    interrupts: list[None] = []
+    with suspend_alarms(), cancel_on_interrupt(lambda: interrupts.append(None)):
+        yield
+    if interrupts:
+        raise KeyboardInterrupt

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from oneleader.modelcheck.base.timeout import cancel_on_interrupt, suspend_alarms
+from oneleader.modelcheck.base.timeout import defer_interrupts
 from oneleader.modelcheck.native.library_cache import SCRATCH_PREFIX
 
 Process = subprocess.Popen[bytes]
@@ -26,7 +26,7 @@ def scratch_directory(parent: Path) -> Iterator[Path]:
         yield Path(path)
     finally:
         if os.getpid() == owner:
-            with _defer_interrupts():
+            with defer_interrupts():
                 shutil.rmtree(path, ignore_errors=True)
 
 
@@ -36,7 +36,7 @@ def run_compiler(command: Sequence[str], log: Path) -> Iterator[Process]:
 
     Its diagnostics go to `log`, and its temporary files to the same directory."""
     with ExitStack() as cleanup:
-        with _defer_interrupts(), log.open("wb") as errors:
+        with defer_interrupts(), log.open("wb") as errors:
             process = subprocess.Popen(
                 command,
                 stdin=subprocess.DEVNULL,
@@ -49,19 +49,9 @@ def run_compiler(command: Sequence[str], log: Path) -> Iterator[Process]:
         yield process
 
 
-@contextmanager
-def _defer_interrupts() -> Iterator[None]:
-    """Postpone Ctrl-C and time limits until the end of the block."""
-    interrupts: list[None] = []
-    with suspend_alarms(), cancel_on_interrupt(lambda: interrupts.append(None)):
-        yield
-    if interrupts:
-        raise KeyboardInterrupt
-
-
 def _stop(process: Process, owner: int) -> None:
     if process.returncode is None and os.getpid() == owner:
-        with _defer_interrupts():
+        with defer_interrupts():
             # macOS reports a group that has only zombies with PermissionError.
             with suppress(ProcessLookupError, PermissionError):
                 os.killpg(process.pid, signal.SIGKILL)

@@ -8,6 +8,7 @@ import time
 from concurrent.futures.process import BrokenProcessPool
 from itertools import count, islice
 from multiprocessing import active_children
+from threading import Thread, current_thread, main_thread
 
 import pytest
 
@@ -36,6 +37,25 @@ def test_leaving_the_block_stops_running_and_queued_calls():
     before = set(active_children())
     with process_pool(2) as pool:
         assert next(pool.map(time.sleep, [0, *[10_000] * 50])) is None
+    assert set(active_children()) <= before
+
+
+def test_ctrl_c_while_the_pool_starts_raises_keyboard_interrupt(monkeypatch):
+    start_thread = Thread.start
+
+    def interrupt_and_start(thread):
+        if current_thread() is main_thread() and os.getpid() == parent_pid:
+            signal.raise_signal(signal.SIGINT)
+        start_thread(thread)
+
+    parent_pid, before = os.getpid(), set(active_children())
+    monkeypatch.setattr(Thread, "start", interrupt_and_start)
+    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt), process_pool(1) as pool:
+            pool.submit(time.sleep, 10_000)
+    finally:
+        signal.signal(signal.SIGINT, previous_handler)
     assert set(active_children()) <= before
 
 
