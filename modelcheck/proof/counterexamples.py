@@ -169,7 +169,8 @@ def explore_checks(
 def _run_bounded_search(proof: Proof, notify: Callable[[str], None]) -> ProofFailure | None:
     from oneleader.modelcheck.proof.bmc import search as bounded
 
-    fixed = next((size.size for size in proof.sizes if size.size is not None), None)
+    unproved = (size.size for part in proof.parts for size in part.sizes if not size.proved)
+    fixed = next((size for size in unproved if size is not None), None)
     if fixed is None:
         return None
     notify(f"searching for a violation within {BMC_DEPTH} steps, with unbounded numbers")

@@ -146,19 +146,19 @@ class CnfBuilder:
 
     def all_of(self, parts: Iterable[int]) -> int:
         """Return a literal for the conjunction of `parts`."""
-        conjuncts = sorted(dict.fromkeys(part for part in parts if part != TRUE_LITERAL))
-        inside = set(conjuncts)
-        if any(-part in inside for part in conjuncts) or -TRUE_LITERAL in inside:
-            return -TRUE_LITERAL
+        conjuncts = set(parts)
+        conjuncts.discard(TRUE_LITERAL)
         if len(conjuncts) < 2:
-            return conjuncts[0] if conjuncts else TRUE_LITERAL
-        key = tuple(conjuncts)
+            return conjuncts.pop() if conjuncts else TRUE_LITERAL
+        key = tuple(sorted(conjuncts))
         gate = self._gates.get(key)
         if gate is None:
+            negated = [-part for part in key]
+            if -TRUE_LITERAL in conjuncts or not conjuncts.isdisjoint(negated):
+                return -TRUE_LITERAL
             gate = self._gates[key] = self.fresh()
-            for part in conjuncts:
-                self.add(-gate, part)
-            self.add(gate, *(-part for part in conjuncts))
+            self.clauses += [(-gate, part) for part in key]
+            self.clauses.append((gate, *negated))
         return gate
 
     def _encode_ite(self, condition: int, yes: int, no: int) -> int:

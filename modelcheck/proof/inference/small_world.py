@@ -144,8 +144,7 @@ class SmallWorld:
 
     def core(self, assumptions: Sequence[int]) -> set[int] | None:
         """Return an unsat core of `assumptions`, or None if they are satisfiable."""
-        for clause in self.clauses.clauses[self._given :]:
-            self._solver.add_clause(list(clause))
+        self._solver.append_formula(self.clauses.clauses[self._given :])
         self._given = len(self.clauses.clauses)
         return None if is_satisfiable(self._solver, assumptions) else set(self._solver.get_core() or ())
 

@@ -45,8 +45,12 @@ from oneleader.modelcheck.proof.recovery.schedule import (
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.protocol import (
+    Apply,
+    Comprehension,
+    Connective,
     Expression,
     LeaderQuantification,
+    Logical,
     MessageQuantification,
     Property,
     Quantification,
@@ -228,7 +232,7 @@ _clauses_by_claim: WeakKeyDictionary[Claim, tuple[Term, ...]] = WeakKeyDictionar
 
 def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[Term, ...]:
     """Return the clauses that do not mention messages, with those about past leaders applied to the last one."""
-    if _is_about_every_message(claim.expression):
+    if _mentions_messages_throughout(claim.expression):
         return ()  # Expanding it for every pair of links can take a minute, and none of its clauses would remain.
     if claim not in _clauses_by_claim:
         formula = claim.holds(base_view(setting))
@@ -241,13 +245,18 @@ def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[
     return _clauses_by_claim[claim]
 
 
-def _is_about_every_message(expression: Expression | None) -> bool:
-    """Return whether a condition starts with universal quantifiers, one of which ranges over messages."""
-    if not isinstance(expression, Quantification | MessageQuantification | LeaderQuantification):
-        return False
-    return expression.quantifier is Quantifier.FORALL and (
-        isinstance(expression, MessageQuantification) or _is_about_every_message(expression.body)
-    )
+def _mentions_messages_throughout(expression: Expression | None) -> bool:
+    """Return whether a condition is a quantification over messages, or a quorum of processes that satisfy one.
+
+    It may follow universal quantifiers and premises, or be an alternative to the process itself.
+    """
+    match expression:
+        case Quantification(Quantifier.FORALL, _, _, body) | LeaderQuantification(Quantifier.FORALL, _, _, body):
+            return _mentions_messages_throughout(body)
+        case Logical(Connective.IMPLIES | Connective.OR, _, body) | Apply(_, _, (Comprehension(_, _, body),)):
+            return _mentions_messages_throughout(body)
+        case _:
+            return isinstance(expression, MessageQuantification)
 
 
 def _is_number_variable(term: Term) -> bool:

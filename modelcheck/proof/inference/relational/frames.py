@@ -116,10 +116,10 @@ class Frame:
         first, *others = (fact.select_rows(tables) for fact in self.facts)
         rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
-            whole = np.ascontiguousarray(rows).view(f"V{rows.shape[1] * rows.itemsize}")
-            rows = np.unique(whole).view(rows.dtype).reshape(-1, rows.shape[1])
-        rows = np.concatenate((rows, np.broadcast_to(constants, (len(rows), len(constants)))), axis=1)
-        ordering = 1 << (np.sign(rows[:, left] - rows[:, right]) + 1)
+            rows = rows[np.unique(hash_rows(rows), return_index=True)[1]]
+        values = np.empty((len(rows), len(self.values)), dtype=np.int32)
+        values[:, : rows.shape[1]], values[:, rows.shape[1] :] = rows, constants
+        ordering = 1 << (np.sign(values[:, left] - values[:, right]) + 1)
         is_false: Truths = (ordering & ways) == 0
         return is_false
 

@@ -12,7 +12,7 @@ import zlib
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.proof.inference.relational.fact import Tables
+from oneleader.modelcheck.proof.inference.relational.fact import Tables, hash_rows
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame
 from oneleader.modelcheck.proof.inference.small_world import Truths
 
@@ -50,8 +50,7 @@ class MinimalClauses:
         self._pending = []
         if self._clauses is not None and not len(self._find_refuted(false)):
             return
-        packed = np.ascontiguousarray(np.packbits(false, axis=1))
-        _, distinct = np.unique(packed.view(f"V{packed.shape[1]}"), return_index=True)
+        _, distinct = np.unique(hash_rows(np.packbits(false, axis=1).astype(np.int32)), return_index=True)
         rows = false[distinct].astype(np.float32)
         for at, plain in enumerate(self._plain):
             matching = rows[rows[:, plain] > 0]
