@@ -190,7 +190,8 @@ class SmallWorld:
                 ]
         for sending in unit.sent:
             for receiver in self.setting.processes[self.setting.messages[sending.message].receiver]:
-                enabled.append(implication(sending.to(receiver), self._has_room(unit, sending, receiver)))
+                has_room = implication(sending.to(receiver), self._has_room(unit, sending, receiver))
+                enabled.append(disjunction((has_room, unit.fails)))  # No slot holds a value that is out of range.
         for name, slots in self.slots.items():
             if not (isinstance(event, OnMessage) and name.endswith(f"sent/{event.message}")) and len(slots) > 1:
                 enabled.append(self._precedes(slots[0], slots[1]))

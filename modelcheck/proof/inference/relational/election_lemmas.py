@@ -108,8 +108,8 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
         if owner.type != members.bound[1].type or subject.request is not None:
             continue
         ties = {
-            own: equality(witness.columns[other], substitute_locals(members.columns[own], {members.bound[1]: owner}))
-            for own, other in inclusion.ties[1:]
+            tie: equality(witness.columns[tie[1]], substitute_locals(members.columns[tie[0]], {members.bound[1]: owner}))
+            for tie in inclusion.ties[1:]
         }
         if subject.form is Form.PROCESS:
             for column in (item for item in subject.columns if isinstance(item, Read) and item.variable in assigned):
@@ -117,7 +117,7 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
                     yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
         elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.of in sent):
             # The owner's variables may have changed since, so only its identity and the subject's numbers remain.
-            addressed = [ties[1]] if 1 in ties else []
+            addressed = [condition for (own, _), condition in ties.items() if own == 1]
             for vote in votes:
                 same_numbers = [[equality(*pair)] for pair in product(_list_numbers(vote), _list_numbers(subject))]
                 yield from (_Tally(subject, (), vote, (*addressed, *same)) for same in same_numbers or [[]])
