@@ -190,6 +190,12 @@ class Setting:
         """Whether some message carries a set, which makes the possible messages too many to enumerate."""
         return any(isinstance(of, SetType) for message in self.protocol.messages for _, of in message.parameters)
 
+    @cached_property
+    def carries_optional_processes(self) -> bool:
+        """Whether some message carries an optional process, which is a set of membership bits at a fixed size."""
+        types = (of for message in self.protocol.messages for _, of in message.parameters)
+        return any(isinstance(of, OptionType) and isinstance(of.of, ProcessType) for of in types)
+
     @property
     def any_number(self) -> bool:
         """Whether some type has any number of processes, in which case numbers are only a total order."""
@@ -402,10 +408,10 @@ class Setting:
     def each(self, kind: str, body: Callable[[Term], Term]) -> Term:
         """Quantify universally over the members of sets.
 
-        Unlike `every`, this always expands at a fixed size if messages carry sets. Solvers find no instances for a
-        variable that occurs only next to membership bits.
+        Unlike `every`, this always expands at a fixed size if messages carry sets or optional processes. Solvers find
+        no instances for a variable that occurs only next to membership bits.
         """
-        if kind in self.processes and self.carries_sets:
+        if kind in self.processes and (self.carries_sets or self.carries_optional_processes):
             return conjunction(body(process) for process in self.processes[kind])
         return self.every(kind, body)
 

@@ -340,9 +340,10 @@ def has_range(of: Type) -> bool:
 
 def at_most_one(setting: Setting, value: Members) -> Term:
     """Return the formula that a set has at most one member."""
-    return setting.every(
+    every = setting.each if setting.carries_optional_processes else setting.every
+    return every(
         value.kind,
-        lambda first: setting.every(
+        lambda first: every(
             value.kind,
             lambda second: implication(conjunction((value.has(first), value.has(second))), equal(first, second)),
         ),
