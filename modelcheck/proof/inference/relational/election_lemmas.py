@@ -77,8 +77,8 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
             Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
         )
         memberships = [has_voted]
-        if voter.type == owner.type:
-            memberships.append(Logical(Connective.OR, equality(voter, owner), has_voted))
+        if voter.type == owner.type:  # This form is preferred, because it needs no witness for the owner's own vote.
+            memberships.insert(0, Logical(Connective.OR, equality(voter, owner), has_voted))
         what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.of)
         subjects = {Form.LED: "past or present leader", Form.PROCESS: "process in this role"}
         name = f"{what} has {vote.of} quorum"
@@ -108,7 +108,9 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
         if owner.type != members.bound[1].type or subject.request is not None:
             continue
         ties = {
-            tie: equality(witness.columns[tie[1]], substitute_locals(members.columns[tie[0]], {members.bound[1]: owner}))
+            tie: equality(
+                witness.columns[tie[1]], substitute_locals(members.columns[tie[0]], {members.bound[1]: owner})
+            )
             for tie in inclusion.ties[1:]
         }
         if subject.form is Form.PROCESS:

@@ -94,3 +94,13 @@ def test_search_supports_optional_enum_values():
     proof = prove(protocol, PATIENT, lambda _: None)
     assert proof.proved
     assert "kept_from_v_of_offer" in proof.clauses
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("sent", "is_safe"), [("kept_in + 1", True), ("kept_in", False)])
+def test_search_sees_a_failure_that_sends_a_value_out_of_range(sent, is_safe):
+    text = TEXT.replace("kept_in + 1", sent).replace("network:", "message earlier(ballot: nat)\nnetwork:")
+    text = text.replace("on stored(", "on offer(b, v) from peer: send earlier(b - 1) to peer\non stored(")
+    protocol = check(Source("changed.elect", text + "on earlier(b) from peer: pass\n"))[0]
+    assert (make_search(protocol).find_invariant() is not None) == is_safe
+    assert not is_safe or prove(protocol, ProofOptions((3,), seconds=120.0), lambda _: None).proved
