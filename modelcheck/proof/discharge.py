@@ -58,19 +58,21 @@ def discharge(
         processes: The number of solver threads.
         notify: Receives progress messages.
         needs: Hints from invariant inference about the clauses that each goal needs.
-        earlier: Proofs for a subset of the clauses. Their goals are proved from the same hypotheses again.
+        earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
 
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    size_problems = [SizeProblem(size, setting, clauses) for size, setting in settings.items()]
+    earlier_uses = {proof.size: proof.uses for proof in earlier if proof.proved}
+    size_problems = [
+        SizeProblem(size, setting, clauses, earlier_uses.get(size, {})) for size, setting in settings.items()
+    ]
     refusals = {size_problem.size: size_problem.refusal() for size_problem in size_problems}
     covered = sorted(
         (size_problem for size_problem in size_problems if not refusals[size_problem.size]),
         key=lambda size_problem: size_problem.size is not None,
     )
     proofs: dict[int | None, SizeProof] = {}
-    earlier_uses = {proof.size: proof.uses for proof in earlier}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     with open_z3_pool(processes) as pool:
         ask = SolverQueue(pool, seconds)
@@ -78,7 +80,7 @@ def discharge(
         for size_problem in covered:
             try:
                 guide = uses if needs is None else choose_hypotheses(size_problem, needs)
-                for name, goal_uses in earlier_uses.get(size_problem.size, {}).items():
+                for name, goal_uses in size_problem.proved_earlier.items():
                     guide[name] = {**guide.get(name, {}), **goal_uses}
                 proof = proofs[size_problem.size] = prove_size(
                     ask_briefly if size_problem.size is None and covered[1:] else ask, size_problem, guide

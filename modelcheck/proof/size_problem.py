@@ -98,11 +98,15 @@ def render_obligation_files(
 
 @dataclass(frozen=True)
 class SizeProblem:
-    """The obligations of one size, with caches for their SMT-LIB text."""
+    """The obligations of one size, with caches for their SMT-LIB text.
+
+    `proved_earlier` holds the goals, with their hypotheses, that were proved for a subset of the clauses.
+    """
 
     size: int | None
     setting: Setting
     clauses: tuple[str, ...]
+    proved_earlier: Mapping[str, Uses] = field(default_factory=dict)
     cache: dict[object, str] = field(default_factory=dict)
     spelled_cache: dict[object, str] = field(default_factory=dict)
 

@@ -176,9 +176,13 @@ def solve_obligations(
         (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
     ]
     is_easy = not size.setting.any_number and not size.has_many_messages
+    answered = dict(refused)
     for obligation in size.obligations:
         file = size.file(obligation, uses[obligation.name])
-        goals = [goal for goal in file.goals if (obligation.name, goal) not in refused]
+        for goal, hypotheses in size.proved_earlier.get(obligation.name, {}).items():
+            if uses[obligation.name].get(goal) == hypotheses:
+                answered[obligation.name, goal] = UNSAT
+        goals = [goal for goal in file.goals if (obligation.name, goal) not in answered]
         text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
         pending.append((file, goals, None if file.text in known else ask(text, reuses_context=is_easy)))
     results = []
@@ -192,6 +196,6 @@ def solve_obligations(
             if new[goal] in UNDECIDED:
                 ((new[goal], _), *_), more = ask(extract_query(file.text, file.goals.index(goal))).result()
                 seconds += more
-        answers = tuple(new.get(goal) or refused[file.name, goal] for goal in file.goals)
+        answers = tuple(new.get(goal) or answered[file.name, goal] for goal in file.goals)
         results.append(ObligationResult(file, answers, seconds))
     return tuple(results)
