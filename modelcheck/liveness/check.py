@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from threading import current_thread, main_thread
 
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
 from oneleader.modelcheck.checkpoint.result_cache import compute_cached, is_keeping
@@ -133,11 +133,13 @@ def liveness_properties(model: Model) -> list[Property]:
 
 
 def _can_use_second_process(limits: Limits) -> bool:
-    """Return whether the user allows a second core, and this is not a server's thread, which must not fork.
+    """Return whether the user allows a second core, and no thread of an embedding program makes forking unsafe.
 
     With a time limit or checkpoints, the order of the properties determines which of them get a result.
     """
-    return limits.threads > 1 and current_thread() is main_thread() and not limits.seconds and not is_keeping()
+    others = (thread for thread in threading.enumerate() if thread is not threading.current_thread())
+    is_alone = all(thread.daemon for thread in others)  # The searches and the status line use daemon threads.
+    return limits.threads > 1 and is_alone and not limits.seconds and not is_keeping()
 
 
 def _omit_properties(model: Model, names: Collection[str]) -> Model:

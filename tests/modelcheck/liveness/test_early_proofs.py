@@ -5,6 +5,8 @@ from __future__ import annotations
 import errno
 import os
 import signal
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from multiprocessing import active_children, current_process
 
@@ -32,6 +34,13 @@ class ChildProver:
 
     def __call__(self, model, claim):
         return os.getpid() != self.parent_pid and claim.name == EMERGES
+
+
+@pytest.fixture(autouse=True)
+def _hide_threads_of_other_tests(monkeypatch):
+    list_threads = threading.enumerate
+    earlier = set(list_threads()) - {threading.current_thread()}
+    monkeypatch.setattr(threading, "enumerate", lambda: [thread for thread in list_threads() if thread not in earlier])
 
 
 def kill_own_process(model, claim):
@@ -85,6 +94,12 @@ def assert_proofs_run_in_this_process():
     assert list(results) == [EMERGES, GIVES_UP, HAS_LEADER]
     assert all(result.holds for result in results.values())
     assert results[EMERGES].is_proved
+
+
+def test_program_with_its_own_threads_is_not_forked():
+    with ThreadPoolExecutor(1) as pool:
+        assert not pool.submit(check_raft, ChildProver(os.getpid())).result()[EMERGES].is_proved
+        assert not check_raft(ChildProver(os.getpid()))[EMERGES].is_proved
 
 
 def test_search_decides_if_the_prover_dies():
