@@ -24,7 +24,6 @@ from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.preflight import PATIENCE_SECONDS, Preflight
 from oneleader.modelcheck.proof.prove import (
     ProofOptions,
     append_user_clauses,
@@ -43,7 +42,7 @@ from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.overrides import parse_faults, parse_network
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Check, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
 
@@ -55,10 +54,6 @@ class FalseClauseError(InputError):
         name, steps = counterexample.violated_property, len(counterexample)
         super().__init__(f"`{name}` in {file} is false after these {steps} steps; correct or remove it", "clauses")
         self.counterexample = counterexample
-
-
-class _RefutedError(Exception):
-    """A postponed check has found a violation, which ends the search for an invariant."""
 
 
 class ProofResult(Result):
@@ -179,9 +174,9 @@ def prove(
     )
     with_time(extended, wanted.network or extended.network, extended.faults if wanted.faults is None else wanted.faults)
     began = time.monotonic()
+    explored: list[Verdict] = []
     try:
-        preflight = Preflight(make_unattempted_proof(extended, wanted), search_seconds)
-        proof, wrong = _prove_or_refute(extended, wanted, preflight, progress, use_stored=use_stored)
+        proof, wrong = _prove_or_refute(extended, wanted, explored, progress, use_stored=use_stored)
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
@@ -189,7 +184,7 @@ def prove(
         raise MissingDependencyError(str(problem)) from None
     proof = replace(proof, original=protocol, beside=tuple(replace(part, original=protocol) for part in proof.beside))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
-    warnings = counterexamples.warn_about_dead_code(list(preflight.verdicts.values())) if is_any_proved else ()
+    warnings = counterexamples.warn_about_dead_code(explored) if is_any_proved else ()
     result = ProofResult(proof, wrong, time.monotonic() - began, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
@@ -206,16 +201,25 @@ def reject_foreign_directory(directory: Path) -> None:
 
 
 def _prove_or_refute(
-    protocol: Protocol, wanted: ProofOptions, preflight: Preflight, progress: Progress, *, use_stored: bool
+    protocol: Protocol, wanted: ProofOptions, explored: list[Verdict], progress: Progress, *, use_stored: bool
 ) -> tuple[Proof, ProofFailure | None]:
-    """Alternate between looking for a counterexample and for a proof."""
+    """Alternate between looking for a counterexample and for a proof. Verdicts of the checks go into `explored`."""
+
+    def explore(checks: Sequence[Check]) -> ProofFailure | None:
+        seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, wanted.search_seconds)
+        with suppress(DeadlineExceededError), enforce_deadline(deadline_after(wanted.search_seconds / 2)):
+            return counterexamples.explore_checks(
+                make_unattempted_proof(protocol, wanted), seconds, checks, explored.append
+            )
+        return None
+
     # A resumed proof must repeat the steps of the interrupted one.
     reuse = use_stored and is_reuse_enabled() and not is_keeping()
     partial_proofs: list[Proof] = []
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
-        wrong, proof, is_reused = preflight.run(protocol.checks[:1]), None, False
+        wrong, proof, is_reused = explore(protocol.checks[:1]), None, False
         if wrong is None and use_stored:
             require_solvers()
             previous = load_previous_invariant(protocol) if reuse else ()
@@ -223,12 +227,10 @@ def _prove_or_refute(
             is_reused = stored is not None and stored.found == previous
             proof = None if stored is None else add_recovery(stored, wanted, progress)
         # The answer must not depend on an earlier run, so its invariant replaces only the search.
-        if wrong is None and (proof is None or is_reused or _needs_more_checks(proof, preflight.verdicts.values())):
-            wrong = preflight.run(protocol.checks[1:])
-        if wrong is None and proof is not None:
-            wrong = preflight.finish(proof)
+        if wrong is None and (proof is None or is_reused or _needs_more_checks(proof, explored)):
+            wrong = explore(protocol.checks[1:])
         if wrong is not None:
-            return preflight.unattempted, wrong
+            return make_unattempted_proof(protocol, wanted), wrong
         if proof is not None:
             return proof, None
 
@@ -243,20 +245,8 @@ def _prove_or_refute(
                 found_with_more_nodes.append(violation)
         return bool(found_with_more_nodes)
 
-    patience = deadline_after(min(PATIENCE_SECONDS, wanted.search_seconds / 4))
-
-    def report_and_resume_checks(message: str) -> None:
-        progress(message)
-        if patience.is_over and (violation := preflight.finish()):
-            raise _RefutedError(violation)
-
     require_solvers()
-    try:
-        proof = prove_sizes(protocol, replace(wanted, is_wrong=is_wrong), report_and_resume_checks)
-    except _RefutedError as refutation:
-        return preflight.unattempted, refutation.args[0]
-    if wrong := preflight.finish(proof):
-        return preflight.unattempted, wrong
+    proof = prove_sizes(protocol, replace(wanted, is_wrong=is_wrong), progress)
     if proof.was_out_of_time:
         proof = replace(max([proof, *partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
@@ -272,7 +262,7 @@ def _prove_or_refute(
     return proof if is_final else add_recovery(proof, wanted, progress), wrong
 
 
-def _needs_more_checks(proof: Proof, explored: Collection[Verdict]) -> bool:
+def _needs_more_checks(proof: Proof, explored: Sequence[Verdict]) -> bool:
     """Return whether the later checks could still reveal a dead end, or run code that the first one did not."""
     has_open_goal = any(claim.name in proof.not_decided for claim in list_recovers(proof.original))
     return not proof.proved or has_open_goal or any(verdict.coverage.missing for verdict in explored)
