@@ -1,9 +1,9 @@
 """Run `prove`, without hints, on generated variants of known elections.
 
-    python -m bench.generality [SEED ...] [--half held-out] [--count 150] [--save FILE] [--shown FILE] [--document]
+    python -m bench.generality [SEED ...] [--half held-out] [--count 150] [--jobs 1] [--save FILE] [--document]
 
 Each seed selects an election, one to four rewrites from `bench.rewrites`, and sometimes a mutation. Even seeds are for
-developing the prover. Odd seeds above 119 are held out, and only they are reported.
+developing the prover. Odd seeds above 239 are held out, and only they are reported.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import statistics
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
@@ -33,7 +34,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
 COMMAND = "python -m bench.generality"
-FIRST_HELD_OUT_SEED = 121
+FIRST_HELD_OUT_SEED = 241
 """The lower odd seeds were used to develop the prover."""
 PAGE = RESULTS / "generality.md"
 ELECTIONS = (
@@ -142,6 +143,7 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("--half", choices=("development", "held-out"), default="held-out", help="default: %(default)s")
     parser.add_argument("--count", type=int, default=150, help="the number of seeds of the half; default: %(default)s")
     parser.add_argument("--seconds", type=float, default=120.0, help="search time per spec; default: %(default)s")
+    parser.add_argument("--jobs", type=int, default=1, help="the specs to prove at a time; default: %(default)s")
     parser.add_argument("--print", action="store_true", help="print the specs instead of proving them")
     parser.add_argument("--save", type=Path, metavar="FILE", help="save the results as JSON")
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
@@ -153,11 +155,12 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
         notify("\n".join(generate_variant(seed).text for seed in seeds))
         return 0
     attempts = [] if options.shown is None else saved.read(options.shown, Attempt)
-    for seed in seeds if options.shown is None else ():
-        attempts.append(measure(seed, options.seconds))
-        print(attempts[-1], file=sys.stderr, flush=True)
-        if options.save is not None:
-            saved.write(options.save, attempts)
+    with ThreadPoolExecutor(options.jobs) as pool:
+        for attempt in pool.map(lambda seed: measure(seed, options.seconds), seeds if options.shown is None else ()):
+            attempts.append(attempt)
+            print(attempt, file=sys.stderr, flush=True)
+            if options.save is not None:
+                saved.write(options.save, attempts)
     if options.document:
         replace_block(PAGE, COMMAND, format_table(attempts))
     notify(format_table(attempts))
