@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 REPEAT_SECONDS = 0.25
-"""An expired alarm rings again at this interval, because an exception that is raised in a destructor is lost."""
+"""An expired alarm rings again at this interval, because it cannot interrupt a destructor."""
 
 
 @dataclass(eq=False)
@@ -64,9 +64,17 @@ def _ring(number: int, frame: FrameType | None) -> None:
         return
     for alarm in expired:
         alarm.has_rung = True
-    if not _cancellers:
+    if _cancellers:
+        _cancellers[0]()  # as with Ctrl-C, the outermost block decides
+    elif not _is_in_destructor(frame):
         raise KeyboardInterrupt
-    _cancellers[0]()  # as with Ctrl-C, the outermost block decides
+
+
+def _is_in_destructor(frame: FrameType | None) -> bool:
+    """Return whether an exception in `frame` would be printed and lost, and leave an object half released."""
+    while frame is not None and frame.f_code.co_name != "__del__":
+        frame = frame.f_back
+    return frame is not None
 
 
 def _restart_timer() -> None:

@@ -40,6 +40,24 @@ def test_alarm_interrupts_blocking_call() -> None:
     assert signal.getsignal(signal.SIGALRM) is signal.SIG_DFL
 
 
+def test_alarm_waits_for_a_destructor_to_finish() -> None:
+    released = []
+
+    class Resource:
+        def __del__(self):
+            while not alarm.has_rung:
+                time.sleep(0.01)
+            released.append(True)
+
+    def release_and_wait():
+        Resource()
+        time.sleep(1000)
+
+    with pytest.raises(KeyboardInterrupt), interrupt_after(0.2) as alarm:
+        release_and_wait()
+    assert released
+
+
 def test_alarm_cancels_cancellable_call() -> None:
     cancelled = Event()
     with interrupt_after(0.01) as alarm:
