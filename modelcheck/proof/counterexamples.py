@@ -20,7 +20,7 @@ from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds, resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import NOT_COVERED
-from oneleader.modelcheck.search.verdict import Answer, Verdict
+from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -43,12 +43,14 @@ class ProofFailure:
     """The reason why a spec is not proved.
 
     If `is_real`, `trace` is a run that violates a property. Otherwise it is a counterexample to induction (CTI): a step
-    from a state that may be unreachable. `trace` is None if the violation is not a run, as with disjoint quorums.
+    from a state that may be unreachable. `trace` is None if the violation is not a run, as with disjoint quorums,
+    or if the run could not be reconstructed in time. `violated` names the properties that a check found to be false.
     """
 
     trace: Trace | None
     reason: str
     is_real: bool
+    violated: tuple[str, ...] = ()
 
 
 def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
@@ -162,7 +164,8 @@ def explore_checks(
             if exploration.is_interrupted:
                 raise KeyboardInterrupt  # An interrupted search returns a partial result instead of raising.
             if exploration.answer is Answer.VIOLATED:
-                return ProofFailure(exploration.trace, verdict.reason, True)
+                violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)
+                return ProofFailure(exploration.trace, verdict.reason, True, violated)
     return None
 
 

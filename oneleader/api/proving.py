@@ -176,7 +176,7 @@ def prove(
     began = time.monotonic()
     explored: list[Verdict] = []
     try:
-        proof, wrong = _prove_or_refute(extended, wanted, explored, progress, use_stored=use_stored)
+        proof, wrong = _prove_or_refute(protocol, extended, wanted, explored, progress, use_stored=use_stored)
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
@@ -189,6 +189,9 @@ def prove(
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
         raise FalseClauseError(result.counterexample, str(clauses))
+    if wrong is not None and wrong.trace is None and wrong.violated and given.issuperset(wrong.violated):
+        message = f"`{wrong.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
+        raise InputError(message, "clauses")
     return result
 
 
@@ -201,15 +204,24 @@ def reject_foreign_directory(directory: Path) -> None:
 
 
 def _prove_or_refute(
-    protocol: Protocol, wanted: ProofOptions, explored: list[Verdict], progress: Progress, *, use_stored: bool
+    original: Protocol,
+    protocol: Protocol,
+    wanted: ProofOptions,
+    explored: list[Verdict],
+    progress: Progress,
+    *,
+    use_stored: bool,
 ) -> tuple[Proof, ProofFailure | None]:
-    """Alternate between looking for a counterexample and for a proof. Verdicts of the checks go into `explored`."""
+    """Alternate between looking for a counterexample and for a proof.
 
-    def explore(checks: Sequence[Check]) -> ProofFailure | None:
+    `protocol` is `original` with the user's clauses. The verdicts of the checks are appended to `explored`.
+    """
+
+    def explore(spec: Protocol, checks: Sequence[Check]) -> ProofFailure | None:
         seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, wanted.search_seconds)
         with suppress(DeadlineExceededError), enforce_deadline(deadline_after(wanted.search_seconds / 2)):
             return counterexamples.explore_checks(
-                make_unattempted_proof(protocol, wanted), seconds, checks, explored.append
+                make_unattempted_proof(spec, wanted), seconds, checks, explored.append
             )
         return None
 
@@ -219,7 +231,7 @@ def _prove_or_refute(
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
-        wrong, proof, is_reused = explore(protocol.checks[:1]), None, False
+        wrong, proof, is_reused = explore(protocol, protocol.checks[:1]), None, False
         if wrong is None and use_stored:
             require_solvers()
             previous = load_previous_invariant(protocol) if reuse else ()
@@ -228,7 +240,8 @@ def _prove_or_refute(
             proof = None if stored is None else add_recovery(stored, wanted, progress)
         # The answer must not depend on an earlier run, so its invariant replaces only the search.
         if wrong is None and (proof is None or is_reused or _needs_more_checks(proof, explored)):
-            wrong = explore(protocol.checks[1:])
+            # Clauses about messages disable reductions, so the larger checks run without the user's clauses.
+            wrong = explore(original, original.checks[1:])
         if wrong is not None:
             return make_unattempted_proof(protocol, wanted), wrong
         if proof is not None:

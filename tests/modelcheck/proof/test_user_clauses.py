@@ -9,6 +9,7 @@ from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDec
 from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
 from oneleader.modelcheck.proof.result import InvariantGap
 from oneleader.modelcheck.proof.suggestions import check_suggestions
+from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
@@ -80,6 +81,26 @@ def test_clauses_file_cannot_redefine_the_quorum(tmp_path):
     clauses.write_text("define quorum(s: set of node): true\ninvariant any_set: quorum({})\n")
     with pytest.raises(api.InputError):
         api.prove(api.parse(SPEC), clauses=clauses)
+
+
+def test_false_clause_without_a_trace_is_not_a_violation_of_the_spec(tmp_path, monkeypatch):
+    def check_without_traces(*arguments):
+        verdict = run_resumable_check(*arguments)
+        return replace(verdict, explorations=tuple(replace(item, trace=None) for item in verdict.explorations))
+
+    monkeypatch.setattr("oneleader.modelcheck.search.resume.run_resumable_check", check_without_traces)
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("invariant small_rounds: forall n in node: n.round < 2\n")
+    with pytest.raises(api.InputError, match="small_rounds"):
+        api.prove(api.parse(SPEC), clauses=clauses)
+
+
+def test_clause_that_is_false_only_in_a_later_check_is_rejected(tmp_path):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("invariant small_rounds: forall n in node: n.round < 5\n")
+    with pytest.raises(api.InputError, match="small_rounds") as raised:
+        api.prove(api.parse(SPEC + "check large: 2 nodes, round <= 6\n"), sizes=[3], clauses=clauses)
+    assert len(raised.value.counterexample) == 5
 
 
 @pytest.mark.parametrize(("seconds", "expected"), [(600.0, ["true_clause"]), (0.0, [])])
