@@ -198,6 +198,8 @@ def _list_next_steps(proof: Proof) -> Iterator[str]:
     for part in proof.parts:
         if part.unproved and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
+            if any(claim.kind is PropertyKind.INVARIANT for claim in part.protocol.properties) and not part.found:
+                yield "To see where the given clauses fail without waiting for the search, use --no-search."
         if any(
             obligation.answer in UNDECIDED
             for size in part.sizes

@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.attempts import (
     TRIAL_SECONDS,
     Attempts,
     Tell,
+    count_proved_sizes,
     discharge_sizes,
     is_best_possible,
     list_open_goals,
@@ -141,8 +142,9 @@ def _prove_group(
         return _prove_with_own_clauses(protocol, quick, assumptions, notify, known)
     properties = make_setting(protocol, FIRST_SIZE, assumptions).protocol.properties
     has_invariant = known or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
+    own = None
     if has_invariant and _is_own_invariant_inductive(protocol, wanted, assumptions, known):
-        notify("the spec's own invariant is inductive at a small size; trying all sizes")
+        notify("the given clauses are inductive at a small size; trying the requested sizes")
         own = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
         if is_best_possible(own):
             return own
@@ -151,10 +153,10 @@ def _prove_group(
         proof = _run_searches(attempts)
     except DeadlineExceededError:
         notify(f"no invariant was found within {wanted.search_seconds:g} s")
-        proof = _recover_from_timeout(attempts, known)
+        proof = _recover_from_timeout(attempts, known, own)
     if proof is None:
         notify("no invariant was found; continuing with the spec's own clauses")
-        proof = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
+        proof = own or _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
     return replace(proof, search_limits=tuple(attempts.limits))
 
 
@@ -190,12 +192,18 @@ def _run_searches(attempts: Attempts) -> Proof | None:
     return attempts.best
 
 
-def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...]) -> Proof:
-    """Return the best partial proof once the search has run out of time, without starting any long work."""
+def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...], own: Proof | None) -> Proof:
+    """Return the best partial proof once the search has run out of time, without starting any long work.
+
+    `own` is the result of an earlier attempt with the spec's own clauses, if there was one.
+    """
     protocol, wanted, assumptions, notify = attempts.protocol, attempts.wanted, attempts.assumptions, attempts.notify
     # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
     if attempts.best is not None and any(size.proved or _is_refuted(size) for size in attempts.best.sizes):
-        return replace(attempts.best, was_out_of_time=True)
+        best = attempts.best if own is None else max(attempts.best, own, key=count_proved_sizes)
+        return replace(best, was_out_of_time=True)
+    if own is not None:
+        return replace(own, was_out_of_time=True)
     try:
         with enforce_deadline(wanted.until.extend(GRACE_SECONDS + FALLBACK_SECONDS)):
             return replace(_prove_with_own_clauses(protocol, wanted, assumptions, notify, known), was_out_of_time=True)

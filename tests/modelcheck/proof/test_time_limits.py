@@ -70,3 +70,14 @@ def test_refuted_invariant_is_explained_after_the_search_time_is_over(monkeypatc
     failure = counterexamples.explain_failed_proof(proof, options, lambda _: None)
     assert proof.was_out_of_time
     assert (failure.is_real, len(failure.trace)) == (False, 1)
+
+
+def test_attempt_with_the_given_clauses_is_reported_after_the_search_time_is_over(monkeypatch):
+    def run_out_of_time(_):
+        raise DeadlineExceededError
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", run_out_of_time)
+    spec = api.parse(STAGES + "invariant ordered: second implies first\ninvariant few: size(node) <= 4\n")
+    proof = prove(spec, ProofOptions((3, 5), search_deadline=deadline_after(-10.0)), lambda _: None)
+    assert proof.was_out_of_time
+    assert [size.proved for size in proof.sizes] == [True, False]
