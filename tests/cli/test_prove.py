@@ -91,7 +91,7 @@ def test_invariant_in_spec_skips_inference() -> None:
     spec = ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect"
     found = run("prove", str(spec), "--sizes", "3,any")
     assert found.returncode == 0, found.stdout + found.stderr
-    assert "own invariant" in found.stderr
+    assert "the given clauses are inductive" in found.stderr
     assert "candidates" not in found.stderr
 
 
