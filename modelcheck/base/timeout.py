@@ -11,6 +11,7 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from ctypes import ArgumentError
 from dataclasses import dataclass
 from threading import current_thread, main_thread
 from types import FrameType
@@ -102,6 +103,11 @@ def interrupt_after(seconds: float) -> Iterator[Alarm]:
         _alarms.append(alarm)
         _restart_timer()
         yield alarm
+    except ArgumentError as error:
+        # ctypes wraps an exception that is raised while it converts an argument, and keeps only its name.
+        if KeyboardInterrupt.__name__ in str(error):
+            raise KeyboardInterrupt from None
+        raise
     finally:
         _alarms.remove(alarm)
         _restart_timer()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import signal
 import subprocess
 import time
@@ -56,6 +57,21 @@ def test_alarm_waits_for_a_destructor_to_finish() -> None:
     with pytest.raises(KeyboardInterrupt), interrupt_after(0.2) as alarm:
         release_and_wait()
     assert released
+
+
+def test_alarm_interrupts_the_conversion_of_a_native_argument() -> None:
+    class SlowArgument:
+        @classmethod
+        def from_param(cls, value):
+            time.sleep(value)
+
+    function = ctypes.CDLL(None).abs
+    function.argtypes = [SlowArgument]
+    with pytest.raises(KeyboardInterrupt), interrupt_after(0.2) as alarm:
+        function(1000)
+    assert alarm.has_rung
+    with pytest.raises(ctypes.ArgumentError), interrupt_after(1000):
+        function(None)
 
 
 def test_alarm_cancels_cancellable_call() -> None:
