@@ -30,6 +30,7 @@ FIXTURE_TOOLS = {
     "postgresql_server": "postgresql",
     "redis_server": "redis",
     "own_redis": "redis",
+    "slow_etcd": "etcd",
     "zookeeper_server": "zookeeper",
 }
 

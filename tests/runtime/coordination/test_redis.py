@@ -51,6 +51,7 @@ async def ask(server: Server, *words: str | int) -> Reply:
         connection.close()
 
 
+@pytest.mark.external("redis")
 async def test_restart_without_persistence_waits_one_lease(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """What it remembers is not so any more: that the first client holds the lock, with a token that it gave back."""
     with running(ForgetfulServer, tmp_path) as server:
@@ -111,6 +112,7 @@ async def test_server_with_allkeys_eviction_is_rejected(own_redis: Server) -> No
         await granted(one, 60)
 
 
+@pytest.mark.external("redis")
 async def test_lock_works_over_tls_with_password(tmp_path: Path) -> None:
     signed_by = authority(tmp_path, "authority")
     files, password = signed_by.sign("redis", "localhost"), tmp_path / "password"
@@ -182,6 +184,7 @@ async def test_database_out_of_range_is_reported(redis_server: Server) -> None:
             await client.acquire(60)
 
 
+@pytest.mark.external("redis")
 async def test_rediss_uses_system_cas_and_url_credentials(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     files = authority(tmp_path, "authority").sign("redis", "localhost")
 
@@ -210,6 +213,7 @@ async def test_rediss_uses_system_cas_and_url_credentials(tmp_path: Path, monkey
                 await untrusted.acquire(60)
 
 
+@pytest.mark.external("redis")
 async def test_error_omits_password_that_server_echoes(tmp_path: Path) -> None:
     class ServerWithoutAuth(RedisServer):
         def command(self) -> list[str]:
