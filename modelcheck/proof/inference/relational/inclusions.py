@@ -162,16 +162,10 @@ class _InclusionSearch:
                 yield Inclusion(self.subject, premise, self.witness, ties)
         for at in range(start, len(self.witness.columns)) if valid else ():
             sort = comparison_sort(self.witness.columns[at].type)
-            sources = [
-                source
-                for source, column in enumerate(self.subject.columns)
-                if comparison_sort(column.type) == sort and (is_process(column) or is_number(column.type))
-            ]
-            for count, source in enumerate(sources):
-                # If a premise makes two columns equal, a clause can state that, so only the first is tied.
-                differs = self.rows[:, [1 + other for other in sources[:count]]] != self.rows[:, [1 + source]]
-                distinct = [(premise, rows) for premise, rows in valid if differs[rows].any(axis=0).all()]
-                yield from self._extend((*ties, (source, at)), at + 1, distinct)
+            # Columns that are equal in all samples are each tried, because they may differ in a reachable state.
+            for source, column in enumerate(self.subject.columns):
+                if comparison_sort(column.type) == sort and (is_process(column) or is_number(column.type)):
+                    yield from self._extend((*ties, (source, at)), at + 1, valid)
 
     def _replaces(self, stronger: Inclusion, weaker: Inclusion) -> bool:
         """Return whether one dependency makes another not worth trying.
