@@ -88,7 +88,9 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["ceph", "kraft", "kudu", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"])
+@pytest.mark.parametrize(
+    "name", ["ceph", "kraft", "kudu", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
+)
 def test_ported_election_is_proved_for_any_size(name):
     assert prove(load_election(name), PATIENT, lambda _: None).proved
 
