@@ -149,6 +149,8 @@ def main(arguments: Sequence[str] | None = None, notify: Callable[[str], None] =
     parser.add_argument("--shown", type=Path, metavar="FILE", help="show saved results without measuring")
     parser.add_argument("--document", action="store_true", help="write the table into the results page")
     options = parser.parse_args(arguments)
+    if options.jobs < 1:
+        parser.error("--jobs must be positive")
     first = FIRST_HELD_OUT_SEED if options.half == "held-out" else 0
     seeds = options.seeds or range(first, first + 2 * options.count, 2)
     if options.print:
