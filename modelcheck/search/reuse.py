@@ -12,7 +12,6 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
-from importlib import metadata
 from pathlib import Path
 
 from oneleader import IMPORT_TIME, __version__, modelcheck, spec
@@ -33,37 +32,41 @@ def reuse_or_explore(
     model: Model, options: object, explore: Callable[[], Exploration], remarked: Callable[[str], None] | None
 ) -> Exploration:
     """Return the stored exploration of a model, or call `explore()`. `options` must hold all of its other inputs."""
-    if not _is_code_unchanged():
-        return explore()
-    key = digest(("exploration", _digest_code(), _list_versions(), identify_compilers(), model, options))
+    # The installation is not part of the key, because identifying it takes longer than finding most violations.
+    key = digest(("exploration", identify_compilers(), model, options))
     shared = (model, model.protocol, *model.protocol.properties)
-    if (text := load_entry(key)) is not None:
+    installation, _, text = (load_entry(key) or "").partition("\n")
+    if text and installation == _identify_installation():
         if remarked is not None:
             remarked(REUSE_REMARK)
         stored: Exploration = read(json.loads(text), shared)
         return stored
     exploration = explore()
-    if exploration.answer is Answer.HOLDS and not any(map(limit_of, exploration.liveness)) and _is_code_unchanged():
+    is_final = exploration.answer is Answer.HOLDS and not any(map(limit_of, exploration.liveness))
+    if is_final and (current := _identify_installation()):
         with suppress(TypeError, RecursionError):
-            store_entry(key, json.dumps(serialize(exploration, shared), separators=(",", ":")))
+            store_entry(key, f"{current}\n{json.dumps(serialize(exploration, shared), separators=(',', ':'))}")
     return exploration
+
+
+def _identify_installation() -> str | None:
+    """Return a digest of the code and its dependencies, or None if the code has changed since it was imported."""
+    with suppress(OSError):
+        installation = digest((_digest_code(), _list_versions()))
+        if _list_sources() and all(path.stat().st_ctime < IMPORT_TIME for path in _list_sources()):
+            return installation
+    return None
 
 
 @cache
 def _list_versions() -> tuple[str, ...]:
+    from importlib import metadata  # It is slow to import, and a violation does not need it.
+
     versions = [__version__, sys.version]
     for package in TRUSTED_PACKAGES:
         with suppress(metadata.PackageNotFoundError):
             versions.append(f"{package} {metadata.version(package)}")
     return tuple(versions)
-
-
-def _is_code_unchanged() -> bool:
-    """Return whether the source files are those that this process has loaded."""
-    try:
-        return bool(_list_sources()) and all(path.stat().st_ctime < IMPORT_TIME for path in _list_sources())
-    except OSError:
-        return False
 
 
 @cache

@@ -147,6 +147,18 @@ def test_nothing_is_stored_if_the_code_changed_after_its_import(searches, monkey
     assert not list(tmp_path.iterdir())
 
 
+def test_stored_result_is_not_reused_if_the_code_changed_after_its_import(searches, monkeypatch):
+    check(COUNTER)
+    monkeypatch.setattr(reuse, "IMPORT_TIME", 0.0)
+    check(COUNTER)
+    assert len(searches) == 2
+
+
+def test_violation_does_not_read_the_source_files(searches, monkeypatch):
+    monkeypatch.setattr(reuse, "_list_sources", lambda: pytest.fail("the source files were listed"))
+    assert check(COUNTER, within="1 node, count <= 3").answer == "violated"
+
+
 def test_reuse_can_be_turned_off(searches, monkeypatch):
     check()
     monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "0")
