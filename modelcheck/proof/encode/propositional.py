@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import combinations, pairwise, product
+from operator import neg
 
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.logic import (
@@ -153,13 +154,15 @@ class CnfBuilder:
         key = tuple(sorted(conjuncts))
         gate = self._gates.get(key)
         if gate is None:
-            negated = [-part for part in key]
-            if -TRUE_LITERAL in conjuncts or not conjuncts.isdisjoint(negated):
+            if -TRUE_LITERAL in conjuncts or not conjuncts.isdisjoint(map(neg, key)):
                 return -TRUE_LITERAL
             gate = self._gates[key] = self.fresh()
-            self.clauses += [(-gate, part) for part in key]
-            self.clauses.append((gate, *negated))
+            self._define_gate(gate, key)
         return gate
+
+    def _define_gate(self, gate: int, inputs: tuple[int, ...]) -> None:
+        self.clauses += [(-gate, part) for part in inputs]
+        self.clauses.append((gate, *map(neg, inputs)))
 
     def _encode_ite(self, condition: int, yes: int, no: int) -> int:
         if yes == no:

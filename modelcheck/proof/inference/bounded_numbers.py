@@ -9,6 +9,7 @@ from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
+from oneleader.modelcheck.proof.circuit_solver import CircuitSolver
 from oneleader.modelcheck.proof.encode.logic import Term
 from oneleader.modelcheck.proof.encode.numbers import split_factor
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL, CnfBuilder
@@ -18,14 +19,18 @@ from oneleader.modelcheck.proof.encode.setting import Setting
 class OrderEncodingBuilder(CnfBuilder):
     """A CNF builder with one variable for each statement `number <= bound`.
 
-    Every number has one of the sorted values `numbers`, unless `ranges` has other values for its symbol.
+    Every number has one of the sorted values `numbers`, unless `ranges` has other values for its symbol. The gates
+    go directly to `solver`, so `clauses` holds only the constraints.
     """
 
     def __init__(self, setting: Setting, numbers: Sequence[int], ranges: Mapping[str, Sequence[int]]) -> None:
         super().__init__(setting)
-        self.numbers, self._ranges = numbers, ranges
+        self.numbers, self._ranges, self.solver = numbers, ranges, CircuitSolver()
         self._within: dict[Term, list[int]] = {}
         self._compared: dict[tuple[Term, Term, int], int] = {}
+
+    def _define_gate(self, gate: int, inputs: tuple[int, ...]) -> None:
+        self.solver.add_gate(gate, inputs)
 
     def _difference(self, left: Term | None, right: Term | None, limit: int) -> int:
         if left is right:

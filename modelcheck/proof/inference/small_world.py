@@ -57,7 +57,6 @@ from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit, act
 from oneleader.modelcheck.proof.encode.values import Members
 from oneleader.modelcheck.proof.inference.any_quorums import iter_intersection_axioms, list_possible_quorums
 from oneleader.modelcheck.proof.inference.bounded_numbers import OrderEncodingBuilder
-from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.protocol import (
     OnMessage,
 )
@@ -136,24 +135,19 @@ class SmallWorld:
             self._encode_step(INITIAL_STEP_NAME, start, TRUE, fails, None),
             *map(self._encode_unit, encode_steps(setting, self.before)),
         ]
-        self._solver = create_sat_solver((), "cadical153")
-        self._given = 0
 
     def literal(self, formula: Term) -> int:
         return self.clauses.literal(unfold_definitions(self._expand_quantifiers(formula), self._meanings))
 
     def core(self, assumptions: Sequence[int]) -> set[int] | None:
         """Return an unsat core of `assumptions`, or None if they are satisfiable."""
-        self._solver.append_formula(self.clauses.clauses[self._given :])
-        self._given = len(self.clauses.clauses)
-        return None if is_satisfiable(self._solver, assumptions) else set(self._solver.get_core() or ())
+        self.clauses.solver.add_clauses(self.clauses.clauses)
+        self.clauses.clauses.clear()
+        return self.clauses.solver.find_core(assumptions)
 
     def model(self) -> Truths:
         """Return the model of the last satisfiable query, indexed by variable."""
-        values = np.zeros(self.clauses.variables + 1, dtype=np.bool_)
-        model = self._solver.get_model()
-        values[1 : len(model) + 1] = np.array(model, dtype=np.int32) > 0
-        return values
+        return self.clauses.solver.read_model(self.clauses.variables)
 
     def _break_slot_symmetry(self, first: Payload, others: Sequence[Payload]) -> None:
         """Sort the payloads, so that the solver does not refute each permutation. The first is left for deliveries."""

@@ -13,7 +13,6 @@ from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameC
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, build_frames
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.scope import make_untimed_setting
-from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.typecheck import load
 from tests.modelcheck.proof.inference.relational.kept_value import PROTOCOL
 from tests.paths import ROOT
@@ -28,11 +27,11 @@ def test_bounded_number_encoding_matches_integer_comparison(numbers):
         for times, more in product((1, 2), (-2, 0, 1))
     }
     values = {(one, value): clauses.literal(equal(one, number(value))) for one in (x, y) for value in numbers}
-    with create_sat_solver(clauses.clauses) as solver:
-        for a, b, ((times, more), literal) in product(numbers, numbers, asked.items()):
-            is_so = a <= b * times + more
-            assert is_satisfiable(solver, [values[x, a], values[y, b], literal]) == is_so
-            assert is_satisfiable(solver, [values[x, a], values[y, b], -literal]) != is_so
+    clauses.solver.add_clauses(clauses.clauses)
+    for a, b, ((times, more), literal) in product(numbers, numbers, asked.items()):
+        is_true = a <= b * times + more
+        assert (clauses.solver.find_core([values[x, a], values[y, b], literal]) is None) == is_true
+        assert (clauses.solver.find_core([values[x, a], values[y, b], -literal]) is None) != is_true
 
 
 def test_broken_clause_holds_before_step_and_fails_after():
