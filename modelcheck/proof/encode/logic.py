@@ -7,9 +7,10 @@ subterms. The constructors (`conjunction`, `equal`, ...) fold constants.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from itertools import product
 from typing import Final
+
+from msgspec import Struct
 
 BOOL: Final = "Bool"
 NUMBER: Final = "number"
@@ -23,9 +24,8 @@ total order, and in that encoding it is never the argument of a symbol or quanti
 NUMERIC: Final = (NUMBER, POSITION, INTEGER)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Term:
-    """An interned term.
+class Term(Struct, frozen=True, eq=False, gc=False):
+    """An interned term. A proof creates many of them, and they form no cycles, so the garbage collector ignores them.
 
     `operator` is one of the following:
     - a logical or arithmetic operator;
