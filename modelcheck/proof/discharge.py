@@ -63,10 +63,8 @@ def discharge(
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    earlier_uses = {proof.size: proof.uses for proof in earlier if proof.proved}
-    size_problems = [
-        SizeProblem(size, setting, clauses, earlier_uses.get(size, {})) for size, setting in settings.items()
-    ]
+    complete = {proof.size: proof for proof in earlier if proof.proved}
+    size_problems = [SizeProblem(size, setting, clauses, complete.get(size)) for size, setting in settings.items()]
     refusals = {size_problem.size: size_problem.refusal() for size_problem in size_problems}
     covered = sorted(
         (size_problem for size_problem in size_problems if not refusals[size_problem.size]),

@@ -100,15 +100,20 @@ def render_obligation_files(
 class SizeProblem:
     """The obligations of one size, with caches for their SMT-LIB text.
 
-    `proved_earlier` holds the goals, with their hypotheses, that were proved for a subset of the clauses.
+    `earlier` is a complete proof of this size for a subset of the clauses, if there is one.
     """
 
     size: int | None
     setting: Setting
     clauses: tuple[str, ...]
-    proved_earlier: Mapping[str, Uses] = field(default_factory=dict)
+    earlier: SizeProof | None = None
     cache: dict[object, str] = field(default_factory=dict)
     spelled_cache: dict[object, str] = field(default_factory=dict)
+
+    @property
+    def proved_earlier(self) -> Mapping[str, Uses]:
+        """The goals that `earlier` proves, with their hypotheses."""
+        return {} if self.earlier is None else self.earlier.uses
 
     @cached_property
     def quorums(self) -> tuple[ObligationFile, ...]:

@@ -172,6 +172,8 @@ def solve_obligations(
     ask: SolverQueue, size: SizeProblem, uses: Mapping[str, Uses], refused: Open, known: Mapping[str, ObligationResult]
 ) -> tuple[ObligationResult, ...]:
     """Solve all obligations with the hypotheses in `uses`, skipping the `refused` goals and the `known` files."""
+    if size.earlier is not None:
+        known = {**{result.file.text: result for result in size.earlier.answers}, **known}
     pending: list[tuple[ObligationFile, list[str], Future[tuple[list[SolverResponse], float]] | None]] = [
         (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
     ]
