@@ -77,6 +77,9 @@ ANSWERS = (UNSAT, "sat", *UNDECIDED)
 BEGIN, END = "(push 1)", "(pop 1)"
 """The commands that enclose each query in a script with several queries."""
 
+QUANTIFIER_FREE_TACTIC = "(then solve-eqs (using-params smt :auto_config false :relevancy 0))"
+"""Inlines the named subterms and turns off relevancy propagation, which halves the time of large recovery queries."""
+
 SolverResponse = tuple[str, tuple[str, ...]]
 """The answer to one query (`unsat`, `sat`, `unknown` or an error message), and its unsat core if one was requested."""
 
@@ -153,10 +156,11 @@ def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
 
 
 def z3_values(text: str, seconds: float) -> tuple[str, list[str]]:
-    """Return Z3's answer to a single query, and the results of the `eval` commands that follow it.
+    """Return Z3's answer to a single quantifier-free query, and the results of the `eval` commands after it.
 
     The solver runs in a thread, so that Ctrl-C and time limits can interrupt it. Raises MissingSolverError.
     """
+    text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
     with open_z3_pool(1) as pool:
         answer, *values = pool.submit(_run_z3, text, seconds).result().splitlines() or ["no answer"]
     return answer, values
