@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 
+from oneleader.modelcheck.liveness.reference_recovers import holds
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.logic import subterms
 from oneleader.modelcheck.proof.encode.obligations import (
@@ -21,6 +22,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
     render_obligation,
 )
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.diagnostics import SpecError
@@ -30,6 +32,7 @@ from oneleader.spec.typecheck import check
 from oneleader.spec.types import BoolType, EnumType, NatType
 
 QUERY_SECONDS = 5.0
+SAMPLED_STATES = 60
 TOKEN_LEMMA = "quorum_knows_led_tokens"
 
 
@@ -40,7 +43,7 @@ def derive_lemmas(setting: Setting, invariant: Invariant, *, about_tokens: bool)
         UnprovableError: The encoding does not support the spec.
     """
     setting = replace(setting, quantified=True)
-    candidates = parse_candidates(setting, about_tokens=about_tokens)
+    candidates = _drop_refuted(setting, parse_candidates(setting, about_tokens=about_tokens))
     claims = {lemma.name: to_claim(setting, lemma) for lemma in candidates}
     # Recovery proofs ignore clauses about messages, so a lemma that follows only from those is still needed.
     usable = [claim for claim in invariant.claims if not _mentions_messages(setting, claim)]
@@ -90,6 +93,14 @@ def _list_candidates(setting: Setting, *, about_tokens: bool) -> Iterator[tuple[
             premise = f"{' and '.join(conditions)} implies " if conditions else ""
             formula = f"forall each in {kind.name}: {premise}each.armed({timer.name})"
             yield f"{timer.name}_is_armed{suffix}", f'"the {timer.name} timer is running{remark}": {formula}'
+
+
+def _drop_refuted(setting: Setting, lemmas: list[Property]) -> list[Property]:
+    """Remove the lemmas that are false in a sampled state. The solver takes much longer to refute them."""
+    model = sample_initial_models(setting)[0]
+    for state in sample_reachable_states(model, SAMPLED_STATES):
+        lemmas = [lemma for lemma in lemmas if holds(model, lemma, lemma.expression, state)]
+    return lemmas
 
 
 def _mentions_messages(setting: Setting, claim: Claim) -> bool:
