@@ -164,29 +164,36 @@ class BackwardSearch:
     def drop_redundant_parts(self) -> None:
         """Remove each part whose uses can be proved from the other parts, most complex first.
 
+        Several quorum lemmas are replaced by a single one if possible, because SMT solvers often fail to chain them.
+
         Raises:
             DeadlineExceededError: The deadline has passed.
         """
-        for part in sorted(
-            (aim for aim in self.wanted() if not isinstance(aim, Goal)), key=self.source.weigh, reverse=True
-        ):
-            self.until.check()
-            wanted = [aim for aim in self.wanted() if aim != part]
-            others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
-            uses = [
-                (aim, *query) for aim in wanted for query in self._iter_queries(aim) if part in self.used[aim][query[1]]
-            ]
-            replacements = []
-            for aim, world, place, violation in uses:
-                usable = [other for other in others if not _is_detour(aim, other) or other in self.used[aim][place]]
-                core = world.core(violation, usable)
+        parts = [aim for aim in self.wanted() if not isinstance(aim, Goal)]
+        for part in sorted(parts, key=self.source.weigh, reverse=True):
+            self._replace_parts({part}, ())
+        lemmas: list[InvariantPart] = [part for part in self.tried if isinstance(part, Lemma) and part.is_last_resort]
+        needed = set(lemmas).intersection(self.wanted())
+        if len(needed) > 1 and any(self._replace_parts(needed, (lemma,)) for lemma in lemmas if lemma not in needed):
+            self.drop_redundant_parts()
+
+    def _replace_parts(self, old: set[InvariantPart], new: tuple[InvariantPart, ...]) -> bool:
+        """Prove the `new` parts and the uses of the `old` ones without the latter, and return whether that worked."""
+        wanted = [*(aim for aim in self.wanted() if aim not in old), *new]
+        others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
+        replacements = []
+        for aim, (world, place, violation) in ((aim, query) for aim in wanted for query in self._iter_queries(aim)):
+            if aim in new or not old.isdisjoint(self.used[aim][place]):
+                self.until.check()
+                allowed = (*new, *self.used.get(aim, {}).get(place, ()))
+                core = world.core(violation, [part for part in others if part in allowed or not _is_detour(aim, part)])
                 if core is None:
-                    break
+                    return False
                 replacements.append((aim, world, place, violation, core))
-            else:
-                for aim, world, place, violation, core in replacements:
-                    minimal = _minimize_core(world, violation, [], others, core)
-                    self.used[aim][place] = tuple(hypothesis for hypothesis in others if hypothesis in minimal)
+        for aim, world, place, violation, core in replacements:
+            minimal = _minimize_core(world, violation, [], others, core)
+            self.used.setdefault(aim, {})[place] = tuple(part for part in others if part in minimal)
+        return True
 
     def _iter_queries(self, aim: ProofGoal) -> Iterator[tuple[WorldQueries, WorldStep, list[int]]]:
         for at, world in enumerate(self.worlds):

@@ -151,3 +151,12 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
     protocol = check(Source("raft_log.elect", text))[0]
     invariant = make_search(protocol, sizes=(1, 2, 3, 4, 5)).find_invariant()
     assert (invariant is None) == votes_twice
+
+
+@pytest.mark.slow
+def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
+    """In this variant, votes and acknowledgements of heartbeats share a message type."""
+    protocol = check(Source("variant.elect", generate_variant(54).text))[0]
+    proof = prove(protocol, PATIENT, lambda _: None)
+    assert proof.proved
+    assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
