@@ -82,6 +82,7 @@ def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open
     briefly = SolverQueue(ask.pool, min(ask.seconds, QUICK_QUERY_SECONDS))
     answers = solve_obligations(briefly, size, uses, refused, {})
     still_open: defaultdict[str, list[str]] = defaultdict(list)
+    retries = []
     for obligation, result in zip(size.obligations, answers[len(size.quorums) :], strict=True):
         for goal in (goal for goal in result.open if (obligation.name, goal) not in refused):
             names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in uses[obligation.name][goal])
@@ -90,9 +91,16 @@ def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open
                 uses[obligation.name][goal] = whole
             else:
                 still_open[obligation.name].append(goal)
+                retries.append((obligation, goal, whole))
     longer = SolverQueue(ask.pool, min(ask.seconds, FIRST_ATTEMPT_SECONDS))
-    for name, cores in _solve_with_all_hypotheses(longer, size, still_open)[0].items():
-        uses[name] |= cores
+    cores, unproved = _solve_with_all_hypotheses(longer, size, still_open)
+    for name, goal_cores in cores.items():
+        uses[name] |= goal_cores
+    # The brief attempt may have failed only because the machine is slow, and no later attempt uses these hypotheses.
+    for obligation, goal, whole in retries:
+        is_undecided = unproved.get((obligation.name, goal)) in UNDECIDED
+        if is_undecided and is_proved_from(ask, size, obligation, goal, whole, GUIDED_SECONDS):
+            uses[obligation.name][goal] = whole
     return {result.file.text: result for result in answers if result.shown}
 
 

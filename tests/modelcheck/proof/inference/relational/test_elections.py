@@ -6,6 +6,7 @@ from functools import cache
 import pytest
 
 from bench.generality import generate_variant
+from oneleader.modelcheck.proof import size_solver
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collected_messages
@@ -160,3 +161,15 @@ def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     proof = prove(protocol, PATIENT, lambda _: None)
     assert proof.proved
     assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
+
+
+@pytest.mark.slow
+def test_whole_hypotheses_are_retried_if_the_brief_attempt_times_out(monkeypatch):
+    is_proved_from = size_solver.is_proved_from
+
+    def fail_brief_attempts(ask, *arguments):
+        return ask.seconds > size_solver.QUICK_QUERY_SECONDS and is_proved_from(ask, *arguments)
+
+    monkeypatch.setattr(size_solver, "is_proved_from", fail_brief_attempts)
+    monkeypatch.setattr(size_solver, "GUIDED_SECONDS", PATIENT.seconds)
+    assert prove(load_election("rabbitmq_ra"), replace(PATIENT, sizes=(None,)), lambda _: None).proved
