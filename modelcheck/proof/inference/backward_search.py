@@ -182,7 +182,8 @@ class BackwardSearch:
         wanted = [*(aim for aim in self.wanted() if aim not in old), *new]
         others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
         replacements = []
-        for aim, (world, place, violation) in ((aim, query) for aim in wanted for query in self._iter_queries(aim)):
+        queries = ((aim, query) for aim in wanted for query in self._iter_queries(aim))
+        for aim, (world, place, violation) in queries:
             if aim in new or not old.isdisjoint(self.used[aim][place]):
                 self.until.check()
                 allowed = (*new, *self.used.get(aim, {}).get(place, ()))
