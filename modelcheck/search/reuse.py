@@ -32,7 +32,7 @@ def reuse_or_explore(
     model: Model, options: object, explore: Callable[[], Exploration], remarked: Callable[[str], None] | None
 ) -> Exploration:
     """Return the stored exploration of a model, or call `explore()`. `options` must hold all of its other inputs."""
-    # The installation is not part of the key, because identifying it takes longer than finding most violations.
+    # The installation is not part of the key, so that a check that finds a violation need not identify it.
     key = digest(("exploration", identify_compilers(), model, options))
     shared = (model, model.protocol, *model.protocol.properties)
     installation, _, text = (load_entry(key) or "").partition("\n")

@@ -178,7 +178,7 @@ class BackwardSearch:
             self.drop_redundant_parts()
 
     def _replace_parts(self, old: set[InvariantPart], new: tuple[InvariantPart, ...]) -> bool:
-        """Prove the `new` parts and the uses of the `old` ones without the latter, and return whether that worked."""
+        """Replace the `old` parts by the `new` ones if the invariant stays inductive, and return whether it does."""
         wanted = [*(aim for aim in self.wanted() if aim not in old), *new]
         others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
         replacements = []
