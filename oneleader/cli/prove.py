@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from typing import Any
 
@@ -26,6 +26,7 @@ from oneleader.cli.console import (
     write,
 )
 from oneleader.cli.formats import CHART
+from oneleader.cli.heartbeat import report_with_heartbeat
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import checkpoint_command, refuse_inside
 from oneleader.modelcheck.proof.parallel import use_cluster
@@ -47,9 +48,12 @@ def run(request: ProveOptions) -> None:
 def _run(request: ProveOptions, emit: Emit) -> None:
     protocol = read(request.spec)
     _validate_outputs(request)
-    progress = ignore if request.quiet else print_note
     sizes: list[Any] = [int(word) if word.isdecimal() else word for word in map(str.strip, request.sizes.split(","))]
-    with checkpoint_command(request.resume, "prove", protocol.source.sha256), _use_cluster(request.on):
+    with (
+        checkpoint_command(request.resume, "prove", protocol.source.sha256),
+        _use_cluster(request.on),
+        nullcontext(ignore) if request.quiet else report_with_heartbeat(print_note) as progress,
+    ):
         with exit_on_error(str(request.clauses or request.spec)):
             try:
                 result = prove(
