@@ -142,7 +142,7 @@ class _ModelReader:
                 numbers[part.as_long()] = None  # type: ignore[attr-defined]
             elif self.z3.is_expr(part):
                 waiting += part.children()  # type: ignore[attr-defined]
-        return list(numbers)[:MAX_CANDIDATE_NUMBERS]
+        return list(numbers)
 
     def constant(self, name: str) -> Raw | None:
         return self.at(name, ())
@@ -202,7 +202,7 @@ class _ModelReader:
         if sort == BOOL:
             return False, True
         if sort in NUMERIC:
-            return self.numbers
+            return self.numbers[:MAX_CANDIDATE_NUMBERS]
         if sort.startswith("process/"):
             return range(len(self.setting.processes[sort.removeprefix("process/")]))
         return [value.removeprefix("value/") for value in Grounder(self.setting).values[sort]]
