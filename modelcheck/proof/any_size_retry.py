@@ -38,24 +38,24 @@ def retry_any_size(
 ) -> SizeProof:
     """Retry the open goals for any number of processes, with the cores of each proved size and then with everything.
 
-    Small sizes often hold for reasons that do not generalize, and the cores of large sizes take longer to minimize. A
-    goal that is false at a fixed size is also false for any number, so nothing is retried if all open goals are.
+    Small sizes often hold for reasons that do not generalize, and the cores of large sizes take longer to minimize.
     """
     any_size, proof, until = covered[0], proofs[None], deadline_after(GUIDED_TOTAL_TIME_FACTOR * ask.seconds)
-    refuted = {
-        item for size in covered[1:] for item, answer in _iter_open_goals(proofs.get(size.size)) if answer == "sat"
-    }
-    if refuted.issuperset(item for item, _ in _iter_open_goals(proof)):
-        return proof
     for item in covered[1:]:
         if not proof.proved and item.size in proofs and proofs[item.size].proved:
             proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, until)
     return proof if proof.proved else prove_size(ask, any_size, proof.uses)
 
 
-def _iter_open_goals(proof: SizeProof | None) -> Iterator[tuple[tuple[str, str], str]]:
+def find_refuted_goals(proofs: Mapping[int | None, SizeProof]) -> set[tuple[str, str]]:
+    """Return the obligations and goals that are false at a fixed size, and therefore also for any number."""
+    fixed = (proof for size, proof in proofs.items() if size is not None)
+    return {goal for proof in fixed for goal, answer in _iter_open_goals(proof) if answer == "sat"}
+
+
+def _iter_open_goals(proof: SizeProof) -> Iterator[tuple[tuple[str, str], str]]:
     """Yield ((obligation, goal), answer) for each goal that is not proved."""
-    for obligation in proof.answers if proof is not None else ():
+    for obligation in proof.answers:
         for goal, answer in zip(obligation.file.goals, obligation.answers, strict=True):
             if answer != UNSAT:
                 yield (obligation.file.name, goal), answer

@@ -3,6 +3,9 @@
 The first size (any number of processes, if requested) is solved with all hypotheses, and the solver returns an unsat
 core. The other sizes use only the hypotheses of that core, which is faster and gives more readable queries. They fall
 back to all hypotheses if the core is insufficient.
+
+If inference has supplied the hypotheses, the fixed sizes come first. Z3 refutes a false goal quickly at a fixed size,
+but runs until its time limit for any number of processes.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 
-from oneleader.modelcheck.proof.any_size_retry import retry_any_size
+from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.encode.obligations import (
     AT_TOKEN_SUFFIX,
@@ -48,6 +51,7 @@ def discharge(
     notify: Tell,
     needs: Needs | None = None,
     earlier: Iterable[SizeProof] = (),
+    on_solved: Callable[[SizeProof], None] = lambda _: None,
 ) -> tuple[SizeProof, ...]:
     """Solve the obligations of each size.
 
@@ -59,6 +63,7 @@ def discharge(
         notify: Receives progress messages.
         needs: Hints from invariant inference about the clauses that each goal needs.
         earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
+        on_solved: Receives the result of each size, so that a caller can keep it if the others are interrupted.
 
     Raises:
         MissingSolverError: Z3 is not installed.
@@ -74,26 +79,28 @@ def discharge(
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     with open_z3_pool(processes) as pool:
         ask = SolverQueue(pool, seconds)
-        ask_briefly = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS)) if needs is None else ask
-        for size_problem in covered:
+        ask_briefly = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))
+        for size_problem in covered if needs is None else sorted(covered, key=lambda problem: problem.size is None):
+            refuted = find_refuted_goals(proofs) if size_problem.size is None else set()
+            is_brief = size_problem.size is None and covered[1:] and (needs is None or refuted)
             try:
                 guide = uses if needs is None else choose_hypotheses(size_problem, needs)
                 for name, goal_uses in size_problem.proved_earlier.items():
                     guide[name] = {**guide.get(name, {}), **goal_uses}
                 proof = proofs[size_problem.size] = prove_size(
-                    ask_briefly if size_problem.size is None and covered[1:] else ask, size_problem, guide
+                    ask_briefly if is_brief else ask, size_problem, guide, refuted
                 )
             except UnprovableError as problem:  # Some formulas fail only when they are rendered.
                 refusals[size_problem.size] = describe_unsupported(problem)
                 continue
             for name, goal_uses in proof.uses.items():
                 uses[name] = {**goal_uses, **uses[name]}
+            on_solved(proof)
             notify(_describe_progress(size_problem, proof))
-        if covered[1:] and covered[0].size is None and None in proofs and not proofs[None].proved:
-            retried = retry_any_size(ask, covered, proofs)
-            if retried is not proofs[None]:
-                proofs[None] = retried
-                notify(_describe_progress(covered[0], retried))
+        if covered[1:] and None in proofs and not proofs[None].proved and not find_refuted_goals(proofs):
+            notify(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
+            proofs[None] = retry_any_size(ask, covered, proofs)
+            notify(_describe_progress(covered[0], proofs[None]))
     for size_problem in size_problems:
         if refusals[size_problem.size]:
             notify(f"{describe_sizes(size_problem.setting)}: {refusals[size_problem.size]}")

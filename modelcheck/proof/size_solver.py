@@ -44,12 +44,21 @@ Open = dict[tuple[str, str], str]
 """By obligation and goal, `Used` holds the hypotheses that were used, and `Open` the answers for unproved goals."""
 
 
-def prove_size(ask: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses]) -> SizeProof:
-    """Prove one size with the hypotheses in `guide`, or with all hypotheses where those are missing or insufficient."""
+def prove_size(
+    ask: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses], refuted: Collection[tuple[str, str]] = ()
+) -> SizeProof:
+    """Prove one size with the hypotheses in `guide`, or with all hypotheses where those are missing or insufficient.
+
+    `refuted` names the obligations and goals that are known to be false. They are not solved.
+    """
     unguided = {
-        item.name: [g.name for g in item.goals if g.name not in guide.get(item.name, {})] for item in size.obligations
+        item.name: [
+            g.name for g in item.goals if g.name not in guide.get(item.name, {}) and (item.name, g.name) not in refuted
+        ]
+        for item in size.obligations
     }
     new_uses, refused = _solve_with_all_hypotheses(ask, size, unguided)
+    refused |= dict.fromkeys(refuted, "sat")
     uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
     # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
     is_hasty = size.has_many_messages and any(guide.values())
