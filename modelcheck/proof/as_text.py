@@ -6,15 +6,15 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
-from oneleader.modelcheck.proof.counterexamples import ProofFailure
+from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.networks import holds_on_any_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
-from oneleader.modelcheck.proof.result import InvariantGap, Proof, describe_proof_claims
+from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.size_problem import NOT_COVERED
-from oneleader.modelcheck.proof.solvers import UNDECIDED
+from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
 from oneleader.modelcheck.render.labels import describe_property, describe_timers, format_property_list, label_property
@@ -22,12 +22,13 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind
+from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol, Row
 from oneleader.spec.render import sanitize_line
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""
 NEEDS_CHECK = "these liveness properties and sanity checks, which need `oneleader check`:"
+OUTCOMES = {"sat": "is false", **dict.fromkeys(UNDECIDED, "timed out")}
 RECHECK_VERDICTS = {
     HOLDS: "the certificate holds",
     WRONG: "the certificate does NOT hold",
@@ -60,10 +61,9 @@ def describe_proof(
     else:
         yield from format_section("Method", _describe_method(proof, seconds, verbose))
         yield from format_section("Problem", _list_problems(proof, wrong))
-        for part in proof.parts:
-            if part.lacking is not None and not part.shown:
-                yield from _suggest_clauses(part.lacking)
-        yield from format_section("Next step", _list_next_steps(proof))
+        yield from format_section("Next step", _list_next_steps(proof, wrong))
+        if wrong is not None and wrong.suggestion is not None:
+            yield from _describe_suggestion(proof.original, wrong.suggestion)
     yield _state_verdict(proof, wrong)
 
 
@@ -99,7 +99,9 @@ def _list_proved(proof: Proof) -> Iterator[str]:
         if any(size.proved for size in part.sizes):
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
             names += [] if part.without else [FAILURE]
-            scope = "" if part.shown else f" for {'; '.join(size.description for size in part.sizes if size.proved)}"
+            scope = (
+                "" if part.shown else f" for {_join_sizes([size.description for size in part.sizes if size.proved])}"
+            )
             yield from (describe_property(proof.original, name) + _describe_restriction(part) + scope for name in names)
 
 
@@ -169,34 +171,69 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
         for size in part.sizes:
             if size.refused:
                 yield f"{size.description}: {size.refused}"
-            for obligation in size.answers:
-                if not obligation.shown:
-                    answer = obligation.answer
-                    if answer == "sat":
-                        outcome = "is false"
-                    elif answer in UNDECIDED:
-                        outcome = "timed out"
-                    else:
-                        outcome = f"gave {answer}"
-                    goals = ", ".join(obligation.open)
-                    yield f'{size.description}: the obligation "{obligation.file.title}" {outcome} for {goals}'
-        if part.lacking is not None and not part.shown:
-            lacking = part.lacking
-            yield f"The invariant is too weak: it allows a state from which `{lacking.step}` violates {lacking.broken}."
+        yield from _list_open_obligations(part)
         if part.unproved:
             yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
 
 
-def _suggest_clauses(lacking: InvariantGap) -> Iterator[str]:
-    if lacking.wanted:
-        yield "\nEach of these clauses excludes that state and holds in the spec's first check, but is not inductive:\n"
-        for clause, step in lacking.wanted:
-            yield f"{clause.text}    # not preserved by: {step}\n" if step else clause.text
+def _list_open_obligations(part: Proof) -> Iterator[str]:
+    """Describe each open obligation once, under the sizes at which it is open."""
+    sizes_by_problem: dict[tuple[str, str, str], list[str]] = {}
+    for size in part.sizes:
+        for obligation in size.answers:
+            for goal, answer in zip(obligation.file.goals, obligation.answers, strict=True):
+                if answer != UNSAT:
+                    outcome = OUTCOMES.get(answer, f"gave {answer}")
+                    sizes_by_problem.setdefault((outcome, obligation.file.title, goal), []).append(size.description)
+    goals_by_heading: dict[str, dict[str, list[str]]] = {}
+    for (outcome, title, goal), sizes in sizes_by_problem.items():
+        # An obligation that is false for one size usually times out for any number, which tells the user nothing new.
+        if outcome != OUTCOMES["timeout"] or (OUTCOMES["sat"], title, goal) not in sizes_by_problem:
+            heading = f"{_join_sizes(sizes)}{_describe_restriction(part)}"
+            goals_by_heading.setdefault(heading, {}).setdefault(f'"{title}" {outcome}', []).append(goal)
+    for heading, goals_by_problem in goals_by_heading.items():
+        for problem, goals in goals_by_problem.items():
+            is_named = f' implies {goals[0]}"' in problem
+            yield f"{heading}: {problem}" + ("" if is_named else f" for {', '.join(goals)}")
 
 
-def _list_next_steps(proof: Proof) -> Iterator[str]:
+def _describe_row(protocol: Protocol, row: Row) -> str:
+    parts = [count(size, kind.name) for size, kind in zip(row.sizes[0], protocol.kinds, strict=True)]
+    parts += [f"{bound.variable} <= {bound.limit}" for bound in row.bounds]
+    parts += [f"channel <= {row.channel}"] if row.channel else []
+    disabled = sorted((*(kind.value for kind in row.without), *row.kept))
+    return ", ".join(dict.fromkeys(parts)) + (f", without {', '.join(disabled)}" if disabled else "")
+
+
+def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator[str]:
+    checked = "; ".join(dict.fromkeys(_describe_row(protocol, row) for row in suggestion.checked_rows))
+    evidence = (
+        "The text below excludes the starting state in the chart. It is not proved, and may need further clauses. "
+        f"It holds in every reachable state with {checked}."
+    )
+    if not suggestion.covers_all_checks:
+        evidence += " Some of the spec's checks did not finish in time."
+    yield from format_section("Suggestion", [evidence])
+    yield ""
+    yield format_clauses(suggestion.clauses)
+
+
+def _describe_missing_clause(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
+    rerun = "and run the command again with --clauses FILE."
+    if wrong is None or wrong.gap is None:
+        yield f"Write further invariant clauses in a file, {rerun}"
+    elif wrong.suggestion is not None:
+        yield f"Add the suggestion below to a file, {rerun}"
+    else:
+        yield "Work out why no run reaches the starting state in the chart."
+        yield f"Write that reason as an `invariant` in a file, {rerun}"
+        if not proof.original.checks:
+            yield "Add a `check` to the spec, because the prover suggests only clauses that it has model-checked."
+
+
+def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
-        if part.unproved and part.was_out_of_time:
+        if not part.shown and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
             if any(claim.kind is PropertyKind.INVARIANT for claim in part.protocol.properties) and not part.found:
                 yield "To see where the given clauses fail without waiting for the search, use --no-search."
@@ -208,7 +245,7 @@ def _list_next_steps(proof: Proof) -> Iterator[str]:
         ):
             yield "Allow more time for each solver query with --time."
         if part.unproved:
-            yield "Write further invariant clauses in a file, and run the command again with --clauses FILE."
+            yield from _describe_missing_clause(proof, wrong)
         if any(size.refused.startswith(NOT_COVERED) for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
 

@@ -11,12 +11,13 @@ from oneleader.modelcheck.proof.inference.deadline import Deadline, deadline_aft
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
+from oneleader.modelcheck.proof.scope import Assumptions, describe_sizes, expand_size, make_proof_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.proof.solvers import z3_version
 from oneleader.spec.protocol import Fault, Network, Protocol
 
 Tell = Callable[[str], None]
+OVERTIME_SHARE = 0.1
 TRIAL_SECONDS = 2.0
 """The time limit of each query in the first trial of an invariant that was inferred at small sizes. Most of these
 queries hold and are proved quickly.
@@ -46,6 +47,11 @@ class ProofOptions:
     def until(self) -> Deadline:
         return self.search_deadline or deadline_after(self.search_seconds)
 
+    @property
+    def overtime_seconds(self) -> float:
+        """The time after `until` in which a failed proof may still be explained."""
+        return OVERTIME_SHARE * self.search_seconds
+
 
 @dataclass
 class Attempts:
@@ -53,6 +59,7 @@ class Attempts:
 
     Attributes:
         best: The latest of the proofs that cover the most sizes.
+        unfinished: The same among the proofs that were still in progress, for when the time runs out.
         explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
         limits: A description of each limit that kept a search from considering the whole spec.
     """
@@ -62,6 +69,7 @@ class Attempts:
     assumptions: Assumptions
     notify: Tell
     best: Proof | None = None
+    unfinished: Proof | None = None
     explain_failure: Callable[[], ProposedInvariant] | None = None
     limits: list[str] = field(default_factory=list)
 
@@ -80,30 +88,34 @@ class Attempts:
         """
         extended, clauses = append_clauses(self.protocol, invariant.declarations), invariant.clauses
         limited = replace(self.wanted, seconds=seconds)
-        sizes = discharge_sizes(extended, clauses, limited, assumptions, self.notify, invariant.needs)
+        solved = {size.size: size for size in list_unfinished_sizes(extended, self.wanted, assumptions)}
+
+        def make_proof(sizes: tuple[SizeProof, ...]) -> Proof:
+            network, faults, without = assumptions.network, assumptions.faults, assumptions.without
+            found, unproved = invariant.declarations, list_open_goals(sizes)
+            return Proof(
+                self.protocol, extended, clauses, found, sizes, z3_version(), network, faults, unproved, without
+            )
+
+        def record(size: SizeProof) -> None:
+            solved[size.size] = size
+            self.unfinished = self._choose_better(self.unfinished, make_proof(tuple(solved.values())))
+
+        sizes = discharge_sizes(extended, clauses, limited, assumptions, self.notify, invariant.needs, record)
         # A search that knows what each goal needs has already added these lemmas.
         if invariant.needs is None and (lemmas := select_lemmas(sizes)):
             self.notify(f"adding {', '.join(lemmas)} to the invariant")
             clauses = (*clauses, *lemmas)
             sizes = discharge_sizes(extended, clauses, limited, assumptions, self.notify)
-        proof = Proof(
-            self.protocol,
-            extended,
-            clauses,
-            invariant.declarations,
-            sizes,
-            z3_version(),
-            assumptions.network,
-            assumptions.faults,
-            list_open_goals(sizes),
-            assumptions.without,
-            lacking=invariant.gap,
-        )
-        # A complete failure on a weaker network says nothing about the requested one.
-        is_relevant = assumptions == self.assumptions or count_proved_sizes(proof) > 0
-        if is_relevant and (self.best is None or count_proved_sizes(proof) >= count_proved_sizes(self.best)):
-            self.best = proof
+        proof = make_proof(sizes)
+        self.best = self._choose_better(self.best, proof)
         return proof
+
+    def _choose_better(self, earlier: Proof | None, latest: Proof) -> Proof | None:
+        # A complete failure on a weaker network says nothing about the requested one.
+        if latest.assumptions != self.assumptions and not count_proved_sizes(latest):
+            return earlier
+        return latest if earlier is None else max(latest, earlier, key=count_proved_sizes)
 
     def report_limit(self, description: str) -> None:
         """Record that a search leaves out part of the spec."""
@@ -132,10 +144,18 @@ def discharge_sizes(
     assumptions: Assumptions,
     notify: Tell,
     needs: Needs | None = None,
+    on_solved: Callable[[SizeProof], None] = lambda _: None,
 ) -> tuple[SizeProof, ...]:
     """Solve the obligations of the named clauses for each requested size."""
     settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
-    return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, notify, needs)
+    return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, notify, needs, (), on_solved)
+
+
+def list_unfinished_sizes(protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions) -> tuple[SizeProof, ...]:
+    """Return the result that each requested size has if the time runs out before it is solved."""
+    settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
+    reason = "not finished: the search for an invariant ran out of time"
+    return tuple(SizeProof(size, describe_sizes(setting), (), reason) for size, setting in settings.items())
 
 
 def list_open_goals(sizes: Sequence[SizeProof]) -> tuple[str, ...]:

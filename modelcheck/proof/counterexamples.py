@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.inference.deadline import (
     deadline_after,
     enforce_deadline,
 )
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
@@ -39,6 +40,32 @@ BMC_SECONDS = 20.0
 
 
 @dataclass(frozen=True)
+class InvariantGap:
+    """The obligation that a counterexample to induction refutes.
+
+    Attributes:
+        part: The part of the proof that has the obligation.
+        size: The number of processes in the counterexample.
+        step: The name of the step, or "" if the invariant itself allows a violation.
+        broken: The name of the clause or property that is violated.
+    """
+
+    part: Proof
+    size: int
+    step: str
+    broken: str
+
+
+@dataclass(frozen=True)
+class Suggestion:
+    """Clauses that exclude a counterexample to induction, and the bounds within which they always hold."""
+
+    clauses: tuple[ClauseDeclaration, ...]
+    checked_rows: tuple[Row, ...]
+    covers_all_checks: bool
+
+
+@dataclass(frozen=True)
 class ProofFailure:
     """The reason why a spec is not proved.
 
@@ -51,6 +78,8 @@ class ProofFailure:
     reason: str
     is_real: bool
     violated: tuple[str, ...] = ()
+    gap: InvariantGap | None = None
+    suggestion: Suggestion | None = None
 
 
 def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
@@ -62,7 +91,7 @@ def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[s
         seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, wanted.search_seconds)
         if violation := _find_violation(requested, wanted.sizes, seconds, notify):
             return violation
-    extended = Deadline(max(deadline.at, deadline_after(MIN_CTI_SECONDS).at))
+    extended = Deadline(max(deadline.at + wanted.overtime_seconds, deadline_after(MIN_CTI_SECONDS).at))
     with suppress(DeadlineExceededError), enforce_deadline(extended):
         return _find_cti(proof)
     return None
@@ -82,6 +111,7 @@ def _find_violation(
     proof: Proof, requested_sizes: Sequence[int | None], seconds: float, notify: Callable[[str], None]
 ) -> ProofFailure | None:
     """Try the spec's checks, then larger checks, then bounded model checking."""
+    notify("the proof is incomplete; running the spec's checks to look for a violation")
     return (
         explore_checks(proof, seconds)
         or explore_larger_checks(proof, requested_sizes, seconds, notify)
@@ -143,8 +173,12 @@ def explore_checks(
     seconds: float,
     checks: Sequence[Check] | None = None,
     seen: Callable[[Verdict], None] = lambda _: None,
+    only: frozenset[str] | None = None,
 ) -> ProofFailure | None:
-    """Run `checks` (by default the spec's own) and return the first violation. Each verdict is passed to `seen`."""
+    """Run `checks` (by default the spec's own) and return the first violation.
+
+    Each verdict is passed to `seen`. If `only` is given, it names the properties to check.
+    """
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.base.outcome import Limits
     from oneleader.modelcheck.search.checks import Options
@@ -153,7 +187,9 @@ def explore_checks(
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
-    options = Options(Limits(seconds=seconds), network=proof.network, faults=faults, recovery_prover=ScheduleProver())
+    options = Options(
+        Limits(seconds=seconds), network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver()
+    )
     for check in proof.original.checks if checks is None else checks:
         try:
             verdict = run_resumable_check(proof.original, check, options)
@@ -217,5 +253,8 @@ def _find_cti_in_part(proof: Proof) -> ProofFailure | None:
                 except DecodeError:
                     continue
                 if cti is not None:
-                    return ProofFailure(cti.trace, f"not inductive: a step violates {cti.broken}", False)
+                    step = "" if obligation.unit is None else obligation.unit.name
+                    gap = InvariantGap(proof, size.size or CTI_SIZE, step, cti.broken)
+                    cause = "not inductive: a step violates" if step else "the invariant does not imply"
+                    return ProofFailure(cti.trace, f"{cause} {cti.broken}", False, gap=gap)
     return None

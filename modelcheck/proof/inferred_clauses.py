@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
-from oneleader.modelcheck.proof.inference.search import Diagnosis, Invariant
-from oneleader.modelcheck.proof.result import InvariantGap
+from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -24,13 +23,11 @@ class ProposedInvariant:
         declarations: The clauses that the spec does not have yet.
         clauses: The names of all its clauses, including the spec's own properties.
         needs: The clauses that each goal probably needs, if the search knows them.
-        gap: The reason why the invariant does not imply some property, if the search knows one.
     """
 
     declarations: tuple[ClauseDeclaration, ...]
     clauses: tuple[str, ...]
     needs: Needs | None = None
-    gap: InvariantGap | None = None
 
 
 def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozenset[FaultKind]) -> ProposedInvariant:
@@ -45,18 +42,6 @@ def phrase_invariant(protocol: Protocol, invariant: Invariant, without: frozense
 
     needs = {(step, list_names(goal)[0]): list_names(*parts) for (step, goal), parts in invariant.needs.items()}
     return ProposedInvariant(tuple(declarations.values()), list_names(*invariant.parts), needs)
-
-
-def phrase_diagnosis(protocol: Protocol, diagnosis: Diagnosis, without: frozenset[FaultKind]) -> ProposedInvariant:
-    """Name and print an incomplete invariant, and the clauses that it lacks."""
-    proposed = phrase_invariant(protocol, diagnosis.invariant, without)
-    taken, wanted = list(proposed.clauses), []
-    for part, step in diagnosis.wanted:
-        assert not isinstance(part, str)
-        wanted.append((clause := declare_part(protocol, taken, part, without), step))
-        taken.append(clause.name)
-    gap = InvariantGap(diagnosis.broken, diagnosis.step, tuple(wanted)) if diagnosis.broken else None
-    return replace(proposed, needs=None, gap=gap)
 
 
 def format_clauses(words: tuple[ClauseDeclaration, ...]) -> str:

@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.attempts import (
     discharge_sizes,
     is_best_possible,
     list_open_goals,
+    list_unfinished_sizes,
     make_setting,
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
@@ -59,7 +60,7 @@ from oneleader.spec.source import Source, Span
 from oneleader.spec.typecheck import check
 
 FALLBACK_SECONDS = 0.5
-"""The time for trying the spec's own clauses after the search has run out of time."""
+"""The minimum time for trying the spec's own clauses after the search has run out of time."""
 USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
 
 
@@ -157,6 +158,8 @@ def _prove_group(
     if proof is None:
         notify("no invariant was found; continuing with the spec's own clauses")
         proof = own or _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
+    elif own is not None:
+        proof = max(proof, own, key=count_proved_sizes)
     return replace(proof, search_limits=tuple(attempts.limits))
 
 
@@ -199,18 +202,15 @@ def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...], own: Proof
     """
     protocol, wanted, assumptions, notify = attempts.protocol, attempts.wanted, attempts.assumptions, attempts.notify
     # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
-    if attempts.best is not None and any(size.proved or _is_refuted(size) for size in attempts.best.sizes):
-        best = attempts.best if own is None else max(attempts.best, own, key=count_proved_sizes)
+    inferred = filter(None, (attempts.best, attempts.unfinished))
+    informative = [proof for proof in inferred if any(size.proved or _is_refuted(size) for size in proof.sizes)]
+    if best := max(filter(None, (*informative, own)), key=count_proved_sizes, default=None):
         return replace(best, was_out_of_time=True)
-    if own is not None:
-        return replace(own, was_out_of_time=True)
     try:
-        with enforce_deadline(wanted.until.extend(GRACE_SECONDS + FALLBACK_SECONDS)):
+        with enforce_deadline(wanted.until.extend(max(GRACE_SECONDS + FALLBACK_SECONDS, wanted.overtime_seconds))):
             return replace(_prove_with_own_clauses(protocol, wanted, assumptions, notify, known), was_out_of_time=True)
     except DeadlineExceededError:
-        reason = "not attempted: the search for an invariant ran out of time"
-        settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
-        sizes = tuple(SizeProof(size, describe_sizes(setting), (), reason) for size, setting in settings.items())
+        sizes = list_unfinished_sizes(protocol, wanted, assumptions)
         unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
         network, faults, without = assumptions.network, assumptions.faults, assumptions.without
         proof = Proof(protocol, protocol, (), (), sizes, z3_version(), network, faults, unproved, without)

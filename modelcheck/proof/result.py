@@ -27,18 +27,6 @@ from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
 
 @dataclass(frozen=True)
-class InvariantGap:
-    """A property that a step violates despite the invariant.
-
-    `wanted` holds clauses that would exclude this counterexample, each with a step that does not preserve it.
-    """
-
-    broken: str
-    step: str
-    wanted: tuple[tuple[ClauseDeclaration, str], ...]
-
-
-@dataclass(frozen=True)
 class Proof:
     """The result of a proof attempt, successful or not.
 
@@ -60,7 +48,6 @@ class Proof:
     unproved: tuple[str, ...]
     without: frozenset[FaultKind] = frozenset()
     beside: tuple[Proof, ...] = ()
-    lacking: InvariantGap | None = None
     was_out_of_time: bool = False
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""

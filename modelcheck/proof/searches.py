@@ -21,7 +21,7 @@ from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, is_relational
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.inferred_clauses import phrase_diagnosis, phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, find_singleton_kinds
@@ -76,13 +76,15 @@ class Strategy:
         if self.effort is not None:
             source = partial(TemplateClauses, effort=self.effort, tolerates_loss=self.is_for_any_network)
         with enforce_deadline(until.extend(GRACE_SECONDS)):
-            settings = _make_search_settings(protocol, self.assumptions)
+            settings = make_search_settings(protocol, self.assumptions)
             settings = with_weakest_network(settings) if self.is_for_any_network else settings
             singletons = find_singleton_kinds(protocol)
             search = InvariantSearch(self.description, source, settings, singletons, attempts.notify, until)
             invariant = search.find_invariant()
         if invariant is None and self == Strategy(attempts.assumptions):
-            attempts.explain_failure = lambda: phrase_diagnosis(protocol, search.diagnose_failure(), without)
+            attempts.explain_failure = lambda: replace(
+                phrase_invariant(protocol, search.find_partial_invariant(), without), needs=None
+            )
         repairs: set[tuple[int, frozenset[ProofGoal]]] = set()
         with suppress(SpecError):  # The language cannot express every clause about the parts of a record.
             while invariant is not None:
@@ -127,7 +129,7 @@ def _choose_repair(proof: Proof, invariant: Invariant) -> tuple[int, frozenset[P
     return min(smallest.size or LARGER_SIZE, SAMPLED_SIZES[-1]), frozenset((*parts, *map(Goal, names)))
 
 
-def _make_search_settings(protocol: Protocol, assumptions: Assumptions) -> dict[int, Setting]:
+def make_search_settings(protocol: Protocol, assumptions: Assumptions) -> dict[int, Setting]:
     """Build the settings for inference, skipping larger sizes that have too few values for the `given` constants."""
     settings = {size: make_setting(protocol, size, assumptions) for size in SAMPLED_SIZES}
     return {size: setting for size, setting in settings.items() if size <= FIRST_SIZE or setting.has_enough_values}

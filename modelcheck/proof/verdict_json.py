@@ -5,6 +5,7 @@ The formats are documented in `docs/proof.schema.json` and `docs/recheck.schema.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -124,6 +125,10 @@ class ProofFile(Part):
     properties: Stated
     not_shown: NotShown
     invariant: Clauses
+    suggested_clauses: Annotated[
+        list[str],
+        with_description("Unproved clauses that exclude the counterexample to induction and have been model-checked."),
+    ]
     recovery: list[RecoveryPart]
     not_decided: NotDecided
     stated_without: Annotated[
@@ -141,7 +146,9 @@ class ProofFile(Part):
     ]
 
 
-def proof_to_json(proof: Proof, violated: bool, reason: str, trace: Trace | None, seconds: float) -> dict[str, Any]:
+def proof_to_json(
+    proof: Proof, violated: bool, reason: str, trace: Trace | None, seconds: float, suggested: Sequence[str] = ()
+) -> dict[str, Any]:
     """Convert a proof to JSON-serializable values. `violated` says whether `trace` or `reason` is a real violation."""
     if violated:
         answer = VIOLATED
@@ -167,6 +174,7 @@ def proof_to_json(proof: Proof, violated: bool, reason: str, trace: Trace | None
             properties=list(describe_proof_claims(proof)),
             not_shown=list(proof.unproved),
             invariant=_list_clause_texts(proof),
+            suggested_clauses=list(suggested),
             recovery=[RecoveryPart(recovery.goal, format_size(recovery.size)) for recovery in proof.recovery],
             not_decided=[name for name in proof.not_decided if name != refuted],
             stated_without=[

@@ -37,7 +37,7 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
-from oneleader.modelcheck.proof.suggestions import check_suggestions
+from oneleader.modelcheck.proof.suggestions import suggest_clauses
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
@@ -114,7 +114,8 @@ class ProofResult(Result):
 
     def to_json(self) -> dict[str, Any]:
         wrong = self.wrong or ProofFailure(None, "", False)
-        return proof_to_json(self.proof, wrong.is_real, wrong.reason, wrong.trace, self.seconds)
+        suggested = [clause.text for clause in wrong.suggestion.clauses] if wrong.suggestion else []
+        return proof_to_json(self.proof, wrong.is_real, wrong.reason, wrong.trace, self.seconds, suggested)
 
     def to_text(self) -> str:
         trace = None if self.wrong is None else self.wrong.trace
@@ -271,7 +272,8 @@ def _prove_or_refute(
         return proof, found_with_more_nodes[0]
     wrong = counterexamples.explain_failed_proof(proof, wanted, progress)
     is_final = proof.was_out_of_time or (wrong is not None and wrong.is_real)
-    proof = check_suggestions(proof, 0.0 if is_final else counterexamples.PREFLIGHT_CHECK_SECONDS, progress)
+    if wrong is not None:
+        wrong = replace(wrong, suggestion=suggest_clauses(wrong, wanted, progress))
     return proof if is_final else add_recovery(proof, wanted, progress), wrong
 
 

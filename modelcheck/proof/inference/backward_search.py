@@ -83,10 +83,6 @@ class BackwardSearch:
     states: int = 0
     numbered: int = 0
     """The number of clauses added as hypotheses so far."""
-    dropped: dict[InvariantPart, str] = field(default_factory=dict)
-    """The name of the step that violates each dropped part."""
-    lost: dict[tuple[ProofGoal, str], list[InvariantPart]] = field(default_factory=dict)
-    """For each goal and step name, the dropped parts that its proofs used."""
 
     def make_checkpoint(self) -> Checkpoint:
         used, counts = {aim: dict(places) for aim, places in self.used.items()}, (self.states, self.numbered)
@@ -152,7 +148,7 @@ class BackwardSearch:
                 others = sorted(
                     used[place], key=lambda hypothesis: (hypothesis not in done, self.source.weigh(hypothesis))
                 )
-                core = _minimize_core(
+                core = minimize_core(
                     world,
                     violation,
                     sure,
@@ -192,7 +188,7 @@ class BackwardSearch:
                     return False
                 replacements.append((aim, world, place, violation, core))
         for aim, world, place, violation, core in replacements:
-            minimal = _minimize_core(world, violation, [], others, core)
+            minimal = minimize_core(world, violation, [], others, core)
             self.used.setdefault(aim, {})[place] = tuple(part for part in others if part in minimal)
         return True
 
@@ -207,16 +203,14 @@ class BackwardSearch:
             if place not in used:
                 elsewhere = [hypothesis for at, parts in used.items() if at.step == place.step for hypothesis in parts]
                 core = world.core(violation, elsewhere) if place.world else None
-                core = self._find_support(world, aim, place.name, violation) if core is None else core
+                core = self._find_support(world, aim, violation) if core is None else core
                 if core is None:
                     return False
                 used[place] = tuple(hypothesis for hypothesis in self.tried if hypothesis in core)
         self.shown.add(aim)
         return True
 
-    def _find_support(
-        self, world: WorldQueries, aim: ProofGoal, step: str, violation: list[int]
-    ) -> set[InvariantPart] | None:
+    def _find_support(self, world: WorldQueries, aim: ProofGoal, violation: list[int]) -> set[InvariantPart] | None:
         """Return hypotheses that rule out a violation. If there are none, drop the violated clauses and return None."""
 
         def may_help(part: InvariantPart, rank: Rank) -> bool:
@@ -242,11 +236,11 @@ class BackwardSearch:
                 ]
                 others.sort(key=lambda hypothesis: (self.source.weigh(hypothesis), self.tried[hypothesis]))
                 if (core := world.core(violation, [*known, *others])) is not None:
-                    return _minimize_core(world, violation, known, others, core)
+                    return minimize_core(world, violation, known, others, core)
                 if not self._block_cti(world, world.world.model(), rank):
                     break
         if not isinstance(aim, Goal):
-            self._drop_violated(world, world.world.model(), aim, step)
+            self._drop_violated(world, world.world.model(), aim)
         return None
 
     def _block_cti(self, world: WorldQueries, model: Truths, rank: Rank) -> bool:
@@ -264,7 +258,7 @@ class BackwardSearch:
         self.numbered += len(new)
         return bool(excluding)
 
-    def _drop_violated(self, world: WorldQueries, model: Truths, aim: InvariantPart, step: str) -> None:
+    def _drop_violated(self, world: WorldQueries, model: Truths, aim: InvariantPart) -> None:
         """Drop the clauses that the post-state of a CTI violates, and reopen the proofs that used them."""
         self.source.learn(world.after, model, is_deep=_is_deep(aim))
 
@@ -273,16 +267,15 @@ class BackwardSearch:
                 return not self.source.holds(part)
             return (_is_deep(aim) or not _is_deep(part)) and world.is_broken(part, model)
 
-        dropped = dict.fromkeys((aim, *filter(is_refuted, self.tried)), step)
-        self.dropped |= dropped
+        dropped = {aim, *filter(is_refuted, self.tried)}
         self.tried = {item: number for item, number in self.tried.items() if item not in dropped}
         for other, used in self.used.items():
-            for place in [place for place, parts in used.items() if not dropped.keys().isdisjoint(parts)]:
-                self.lost.setdefault((other, place.name), []).extend(filter(dropped.__contains__, used.pop(place)))
+            for place in [place for place, parts in used.items() if not dropped.isdisjoint(parts)]:
+                del used[place]
                 self.shown.discard(other)
 
 
-def _minimize_core(
+def minimize_core(
     world: WorldQueries,
     violation: list[int],
     known: list[InvariantPart],

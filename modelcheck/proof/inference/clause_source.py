@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from enum import IntEnum
 from typing import Any
 
+from oneleader.modelcheck.proof.inference.atom import Sample
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.small_state import State
@@ -75,6 +76,10 @@ class ClauseSource(ABC):
     @abstractmethod
     def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
         """Take a state to be reachable. `is_deep` tells whether deep hypotheses also failed to exclude it."""
+
+    @abstractmethod
+    def add_sample(self, sample: Sample) -> None:
+        """Add a reachable state to the known states."""
 
     @abstractmethod
     def holds(self, clause: Any) -> bool:

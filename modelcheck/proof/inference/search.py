@@ -21,7 +21,6 @@ from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUOR
 
 SAMPLED_SIZES = (1, 2, 3, 4, 5)
 """Quorums of 3 processes are so small that many clauses hold only there, and some hold for 3 and 4 but not for 5."""
-MAX_SUGGESTIONS = 3
 
 SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool], ClauseSource]
 """Creates a source from the settings, the singleton kinds, and whether clauses may mention past leaders."""
@@ -33,23 +32,6 @@ class Invariant:
 
     parts: tuple[InvariantPart, ...]
     needs: Mapping[tuple[str, InvariantPart], tuple[InvariantPart, ...]]
-
-
-@dataclass(frozen=True)
-class Diagnosis:
-    """The reason why a search has failed.
-
-    Attributes:
-        invariant: The inductive clauses that were found, followed by the properties that they do not imply.
-        broken: A property that a step violates despite these clauses, or "" if only properties of steps fail.
-        step: The name of that step.
-        wanted: Clauses that would prevent this and that hold in all samples, each with a step that violates it.
-    """
-
-    invariant: Invariant
-    broken: str
-    step: str
-    wanted: tuple[tuple[InvariantPart, str], ...]
 
 
 @dataclass(frozen=True)
@@ -115,8 +97,8 @@ class InvariantSearch:
         exempt = frozenset((*invariant.parts, *self._backward.goals)) - frozenset(failed)
         return self._search([_Stage(size, exempt)], drops_redundant=False)
 
-    def diagnose_failure(self) -> Diagnosis:
-        """After `find_invariant` has failed, prove as many properties as possible and explain the first other one."""
+    def find_partial_invariant(self) -> Invariant:
+        """After `find_invariant` has failed, return the inductive clauses and the properties that they do not imply."""
         backward = self._backward
         for stage in self._stages[len(backward.worlds) :]:
             self._add_world(stage)
@@ -126,16 +108,7 @@ class InvariantSearch:
             backward.goals.remove(goal)
             unproved += [goal.name] if goal.name in self._state_goals else []
         found = _build_invariant(backward)
-        invariant = replace(found, parts=tuple(dict.fromkeys((*found.parts, *unproved))))
-        broken = next((name for name in unproved if name in backward.dropped), "")
-        step = backward.dropped.get(broken, "")
-        lost = sorted(
-            (part for part in backward.lost.get((broken, step), ()) if not isinstance(part, str)),
-            key=backward.source.weigh,
-        )
-        return Diagnosis(
-            invariant, broken, step, tuple((part, backward.dropped[part]) for part in lost[:MAX_SUGGESTIONS])
-        )
+        return replace(found, parts=tuple(dict.fromkeys((*found.parts, *unproved))))
 
     def _search(self, stages: Sequence[_Stage], *, drops_redundant: bool) -> Invariant | None:
         self._stages += [stage for stage in stages if stage.size in self._settings]

@@ -8,12 +8,13 @@ import pytest
 from pysat.examples.genhard import PHP
 
 from oneleader import api
-from oneleader.modelcheck.proof import attempts, counterexamples, searches
+from oneleader.modelcheck.proof import attempts, counterexamples, discharge, searches
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inference.search import Invariant
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
@@ -70,6 +71,36 @@ def test_refuted_invariant_is_explained_after_the_search_time_is_over(monkeypatc
     failure = counterexamples.explain_failed_proof(proof, options, lambda _: None)
     assert proof.was_out_of_time
     assert (failure.is_real, len(failure.trace)) == (False, 1)
+
+
+def test_fixed_sizes_stay_proved_if_time_runs_out_for_any_number(monkeypatch):
+    def prove_fixed_size(ask, size, *arguments, prove_size=discharge.prove_size):
+        if size.size is None:
+            raise DeadlineExceededError
+        return prove_size(ask, size, *arguments)
+
+    def propose(attempts):
+        attempts.prove(ProposedInvariant((), ("in_order", "ordered"), {}), attempts.assumptions, 60.0)
+
+    monkeypatch.setattr(discharge, "prove_size", prove_fixed_size)
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", propose)
+    spec = api.parse(STAGES + "safety ordered: second implies first\n")
+    proof = prove(spec, ProofOptions((2, None, 3)), lambda _: None)
+    assert proof.was_out_of_time
+    assert [size.proved for size in proof.sizes] == [True, False, True]
+
+
+def test_goal_that_is_false_at_a_fixed_size_is_not_solved_for_any_number(monkeypatch):
+    monkeypatch.setattr(discharge, "retry_any_size", lambda *_: pytest.fail("a false goal was retried"))
+    spec, options = api.parse(STAGES), ProofOptions((2, None))
+    assumptions = resolve_assumptions(spec, None, None)
+
+    def give_up_from_now_on(_):
+        monkeypatch.setattr("oneleader.modelcheck.proof.solver_queue.z3_answers", lambda *_: [("unknown", ())])
+
+    sizes = attempts.discharge_sizes(spec, ["in_order"], options, assumptions, lambda _: None, {}, give_up_from_now_on)
+    fixed, general = ([result.file.name for result in size.answers if result.answer == "sat"] for size in sizes)
+    assert fixed == general != []
 
 
 def test_attempt_with_the_given_clauses_is_reported_after_the_search_time_is_over(monkeypatch):

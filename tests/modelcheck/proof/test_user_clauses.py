@@ -1,17 +1,12 @@
-"""Users can write definitions and pair tokens in their clauses, and are only offered clauses that hold."""
+"""Users can write definitions and pair tokens in their clauses."""
 
 from dataclasses import replace
 
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
-from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
-from oneleader.modelcheck.proof.result import InvariantGap
-from oneleader.modelcheck.proof.suggestions import check_suggestions
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -101,21 +96,3 @@ def test_clause_that_is_false_only_in_a_later_check_is_rejected(tmp_path):
     with pytest.raises(api.InputError, match="small_rounds") as raised:
         api.prove(api.parse(SPEC + "check large: 2 nodes, round <= 6\n"), sizes=[3], clauses=clauses)
     assert len(raised.value.counterexample) == 5
-
-
-@pytest.mark.parametrize(("seconds", "expected"), [(600.0, ["true_clause"]), (0.0, [])])
-def test_only_model_checked_clauses_are_suggested(seconds, expected):
-    bodies = {"false_clause": "forall n in node: n.round < 3", "true_clause": "forall n led with t: n.round > 0"}
-    wanted = tuple((ClauseDeclaration(name, "", parse_clause(body)), "a step") for name, body in bodies.items())
-    proof = make_unattempted_proof(check(Source("spec", SPEC))[0], ProofOptions((3,)))
-    checked = check_suggestions(replace(proof, lacking=InvariantGap("goal", "a step", wanted)), seconds, lambda _: None)
-    assert [clause.name for clause, _ in checked.lacking.wanted] == expected
-
-
-def test_suggestion_names_the_faults_that_its_check_excluded():
-    clause = ClauseDeclaration("stays_leader", "", parse_clause("forall n led with t: n.leads"))
-    proof = make_unattempted_proof(check(Source("spec", f"{SPEC}faults: restart\n"))[0], ProofOptions((3,)))
-    gap = InvariantGap("goal", "a step", ((clause, "a step"),))
-    proof = replace(proof, without=frozenset({FaultKind.RESTART}), lacking=gap)
-    ((suggested, _),) = check_suggestions(proof, 600.0, lambda _: None).lacking.wanted
-    assert suggested.text.startswith("invariant stays_leader without restart:")

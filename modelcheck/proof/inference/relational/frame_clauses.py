@@ -74,6 +74,7 @@ class FrameClauses(ClauseSource):
         settings: The setting for each size. It must be untimed, with a monotonic message set as its network.
         singletons: The kinds that have exactly one process.
         has_history: Whether clauses may mention past leaders.
+        max_literals: The length of the longest clause.
 
     Raises:
         UnprovableError: The spec has too many frames.
@@ -81,8 +82,15 @@ class FrameClauses(ClauseSource):
 
     ranks = tuple(Rank)
 
-    def __init__(self, settings: Mapping[int, Setting], singletons: frozenset[str], has_history: bool) -> None:
+    def __init__(
+        self,
+        settings: Mapping[int, Setting],
+        singletons: frozenset[str],
+        has_history: bool,
+        max_literals: int = MAX_LITERALS,
+    ) -> None:
         protocol, self._effort = settings[FIRST_SIZE].protocol, ELECTION_EFFORT
+        self._protocol, self._max_literals = protocol, max_literals
         if lemmas.has_paxos_acceptors(protocol):
             self._effort, self.sizes = CONSENSUS_EFFORT, (*self.sizes, LARGER_SIZE)
         self.templates = frames = [
@@ -91,12 +99,7 @@ class FrameClauses(ClauseSource):
             if has_history or all(fact.form is not Form.LED for fact in frame.facts)
         ]
         self._samples = _sample_states(settings, self._effort.steps_by_size)
-        samples = [
-            item
-            for group in self._samples.values()
-            for item in group
-            if all(abs(number) < TABLE_NUMBER_LIMIT for number in item.numbers)
-        ]
+        samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
         self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
@@ -153,7 +156,7 @@ class FrameClauses(ClauseSource):
         for frame, known in self._update_known().items():
             for false in pack_rows(frame.false_in(tables)) if known.rows else ():
                 choices = known.list_choices(0, -1, false)
-                masks = (mask for size in range(MAX_LITERALS) for mask in iter_hitting_sets(choices, size + 1))
+                masks = (mask for size in range(self._max_literals) for mask in iter_hitting_sets(choices, size + 1))
                 yield from (Clause(frame, tuple(iter_bits(mask)), is_generalized=True) for mask in islice(masks, 1))
 
     def _update_known(self) -> dict[Frame, KnownRows]:
@@ -163,7 +166,13 @@ class FrameClauses(ClauseSource):
         return self._known
 
     def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
-        tables = state.tables(model)
+        self._learn_tables(state.tables(model), is_deep=is_deep)
+
+    def add_sample(self, sample: Sample) -> None:
+        if _fits_in_tables(sample):
+            self._learn_tables(build_tables(self._protocol, [sample]), is_deep=True)
+
+    def _learn_tables(self, tables: Tables, *, is_deep: bool) -> None:
         for tracker in self._minimal.values():
             tracker.learn(tables)
         if is_deep:
@@ -189,6 +198,10 @@ def is_relational(protocol: Protocol) -> bool:
     """Return whether the search is meant for a protocol: an election that counts votes, or one that resembles Paxos."""
     counts_votes = bool(list_collected_messages(protocol) or lemmas.find_quorum_sets(protocol))
     return (protocol.leader is not None and counts_votes) or lemmas.has_paxos_acceptors(protocol)
+
+
+def _fits_in_tables(sample: Sample) -> bool:
+    return all(abs(number) < TABLE_NUMBER_LIMIT for number in sample.numbers)
 
 
 def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, int]) -> dict[int, list[Sample]]:

@@ -130,6 +130,10 @@ class TemplateClauses(ClauseSource):
     def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
         self.restore([self._encoded[shape, state].read_rows(model, has_renamings=True) for shape in self._trackers])
 
+    def add_sample(self, sample: Sample) -> None:
+        sizes = {kind: len(processes) for kind, processes in sample.values.items()}
+        self.restore([list_sampled_rows(shape, sizes, [sample]) for shape in self._trackers])
+
     def holds(self, clause: Candidate) -> bool:
         return self._trackers[clause.shape].known.holds(clause.literals)
 

@@ -16,8 +16,8 @@ VOTES_TWICE = ELECTION.replace("if voted == none", "if true")
 def list_unproved(text: str) -> set[str]:
     search = make_search(check(Source("election.elect", text))[0], SHORT_TEMPLATES)
     assert search.find_invariant() is None
-    diagnosis = search.diagnose_failure()
-    return {part for part in diagnosis.invariant.parts if all(part != goal for step, goal in diagnosis.invariant.needs)}
+    invariant = search.find_partial_invariant()
+    return {part for part in invariant.parts if all(part != goal for step, goal in invariant.needs)}
 
 
 @pytest.mark.slow

@@ -1,7 +1,8 @@
-"""What is said where the search finds no invariant, and how a person goes on from there."""
+"""When the search finds no invariant, the prover names the step that fails and suggests the missing clause."""
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source
@@ -25,8 +26,16 @@ action set_e if not (a and b and c and d): e := true
 action see if a and b and c and d and e: all := true
 
 safety never_all: not all
+
+check small: 2 nodes
 """
-"""The clause that it takes is longer than any that the search looks at."""
+"""The proof needs a longer clause than any that the search considers."""
+
+
+@pytest.fixture(autouse=True)
+def without_time_limits(monkeypatch):
+    monkeypatch.setattr("oneleader.modelcheck.proof.suggestions.CHECK_SECONDS", 600.0)
+    monkeypatch.setattr("oneleader.modelcheck.proof.suggestions.MAX_SECONDS", 600.0)
 
 
 def proof_of(text: str, clauses: str = "") -> Proof:
@@ -37,12 +46,13 @@ def proof_of(text: str, clauses: str = "") -> Proof:
 
 
 @pytest.mark.slow
-def test_the_step_that_breaks_the_property_is_named() -> None:
-    proof = proof_of(FIVE)
-    assert not proof.proved
-    assert proof.lacking is not None
-    assert proof.lacking.broken == "never_all"
-    assert proof.lacking.step.startswith("action see")
+def test_failed_search_names_the_step_and_suggests_the_missing_clause() -> None:
+    result = api.prove(api.parse(FIVE), sizes=[3, "any"])
+    assert result.answer == "unknown"
+    assert result.wrong.gap.broken == "never_all"
+    assert result.wrong.gap.step.startswith("action see")
+    (clause,) = result.to_json()["suggested_clauses"]
+    assert proof_of(FIVE, clause).proved
 
 
 def test_handwritten_clause_completes_proof() -> None:
@@ -50,13 +60,13 @@ def test_handwritten_clause_completes_proof() -> None:
 
 
 @pytest.mark.slow
-def test_diagnosis_lists_helpful_clauses_and_breaking_steps() -> None:
-    """That `see` is never ready would do; but it is broken by whoever makes it so."""
+def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     text = FIVE.replace("all: bool", "ready: bool = false\n    all: bool").replace(
         "action see if a and b and c and d and e: all",
         "action prepare if a and b and c and d and e: ready := true\naction see if ready: all",
     )
-    lacking = proof_of(text).lacking
-    assert lacking is not None
-    assert lacking.step.startswith("action see")
-    assert any("ready" in clause.text and step.startswith("action prepare") for clause, step in lacking.wanted)
+    for step in ("action see", "action prepare"):
+        result = api.prove(api.parse(text), sizes=[3])
+        assert result.wrong.gap.step.startswith(step)
+        text += "".join(result.to_json()["suggested_clauses"])
+    assert proof_of(text).proved
