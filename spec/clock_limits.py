@@ -6,11 +6,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Final
 
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Apply,
     Arithmetic,
@@ -173,7 +174,7 @@ def _can_pause(fault: Fault) -> bool:
     return fault.kind is FaultKind.PAUSE and fault.up_to != 0
 
 
-@dataclass(frozen=True)
+@immutable
 class _CounterUsage:
     """How properties use a timer's counter.
 

@@ -9,8 +9,8 @@ only simple types. `promised: ballot` becomes `promised_round` and `promised_own
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Part
 from oneleader.spec.types import Type
 
@@ -18,7 +18,7 @@ SIZE = "size"
 """The name of the part that holds a list's length."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CompoundType:
     """A type that is flattened into several parts.
 

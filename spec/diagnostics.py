@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from difflib import get_close_matches
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Source, Span
 
 HALF_A_NAME = 4
 """The minimum length of a name for substring suggestions. Shorter strings match too many names by accident."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Diagnostic:
     """An error or a warning at a source location.
 

@@ -9,9 +9,9 @@ against it. See `spec.clocks` for time.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from enum import Enum
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 
@@ -38,7 +38,7 @@ class StateLoss(Enum):
     DISK = "all variables"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcessStep:
     """An environment step that affects one process.
 
@@ -58,7 +58,7 @@ class ProcessStep:
     starts: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NetworkStep:
     """A step that creates a new two-way partition of the processes if `splits` is true, or else heals the network."""
 
@@ -67,7 +67,7 @@ class NetworkStep:
     splits: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MessageStep:
     """A step that delivers or drops an in-flight message.
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE, Span
 
 
@@ -29,7 +30,7 @@ class ActionClass(Enum):
     INPUT = "input"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FairnessAssumption:
     """A fairness assumption, which applies to each process and each link separately.
 
@@ -60,7 +61,7 @@ class FairnessAssumption:
         return f"{name}{subject} that {duration} {state} eventually {outcome}"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Fairness:
     """The assumptions under which `leads_to` properties are checked.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from oneleader.spec.immutable import immutable
 
 QUOTES = "\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u00ab\u00bb"
 NO_TEXTS = "there are no string values; write an enumeration value without quotes"
@@ -37,7 +37,7 @@ CHARACTERS = {
 """Mathematical and typographic symbols, with their ASCII equivalents."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Suggestion:
     """Advice for an unsupported symbol. `label` is the replacement in backquotes, or empty if there is no fixed one."""
 

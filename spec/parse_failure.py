@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 
 from oneleader.spec import expected
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
 from oneleader.spec.tokens import Token
 
@@ -13,7 +13,7 @@ WITH_STATEMENTS = ("on", "action", "input", "procedure")
 """The keywords of the declarations whose bodies consist of statements."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Failure:
     """The point at which the parser failed within one declaration.
 

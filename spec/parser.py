@@ -12,7 +12,7 @@ import re
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
@@ -23,6 +23,7 @@ from lark.exceptions import VisitError
 
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.diagnostics import Diagnostic, SpecError, suggest_name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.invisible_chars import without_unseen
 from oneleader.spec.layout import GluedError, Layout, LayoutError, MisindentedError
 from oneleader.spec.parse_failure import Failure, span_of
@@ -53,7 +54,7 @@ MAX_CACHED_TABLES = 8
 BYTE_ORDER_MARK = "\ufeff"
 
 
-@dataclass(frozen=True)
+@immutable
 class ItemText:
     """The text of one top-level declaration, which starts at line `first_line` of the file."""
 
@@ -61,7 +62,7 @@ class ItemText:
     text: str
 
 
-@dataclass(frozen=True)
+@immutable
 class ParseResult:
     """The result of parsing a text that may contain errors.
 

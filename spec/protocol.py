@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from oneleader.spec.fairness import Fairness
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE, Source, Span
 from oneleader.spec.types import BOOL, EnumType, ProcessType, SetType, Type, Value
 
@@ -25,7 +26,7 @@ def _span_field() -> Span:
 # Expressions ---------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Constant:
     """A literal: a boolean, a number, an enumeration's value, `none` (None) or the empty set (frozenset())."""
 
@@ -34,7 +35,7 @@ class Constant:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Local:
     """A local name: a parameter, a `let` binding, a quantified variable or the sender of a message."""
 
@@ -46,13 +47,13 @@ class Local:
     """Where the local is bound, the name of the record or list that it is a part of."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Self:
     type: ProcessType
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Read:
     """A read of a process's variable. `process` is `Self` in handlers and can be any process in properties."""
 
@@ -62,7 +63,7 @@ class Read:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Entry:
     """A map lookup, `map[key]`."""
 
@@ -72,7 +73,7 @@ class Entry:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Not:
     operand: Expression
     span: Span = _span_field()
@@ -85,7 +86,7 @@ class Connective(Enum):
     IMPLIES = "implies"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Logical:
     """A short-circuiting `and`, `or` or `implies`."""
 
@@ -105,7 +106,7 @@ class Comparison(Enum):
     GREATER_EQUAL = ">="
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Compare:
     """A comparison of two values.
 
@@ -128,7 +129,7 @@ class Operator(Enum):
     MAXIMUM = "max"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Arithmetic:
     operator: Operator
     left: Expression
@@ -137,7 +138,7 @@ class Arithmetic:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OneOf:
     """The test `value in {a, b}`, where the alternatives need not be processes."""
 
@@ -147,7 +148,7 @@ class OneOf:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Member:
     """The test `process in set`. The element may be an option; `none` belongs to no set."""
 
@@ -157,7 +158,7 @@ class Member:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Subset:
     left: Expression
     right: Expression
@@ -165,7 +166,7 @@ class Subset:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetOf:
     """A set literal, `{a, b}`. Its elements cannot be options."""
 
@@ -174,7 +175,7 @@ class SetOf:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Everyone:
     """The set of all processes of a kind."""
 
@@ -182,7 +183,7 @@ class Everyone:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Comprehension:
     """A set comprehension, `{variable in domain if condition}`."""
 
@@ -199,7 +200,7 @@ class SetOperator(Enum):
     INTERSECTION = "&"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetOperation:
     operator: SetOperator
     left: Expression
@@ -208,7 +209,7 @@ class SetOperation:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Size:
     set: Expression
     type: Type
@@ -220,7 +221,7 @@ class Quantifier(Enum):
     FORALL = "forall"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Quantification:
     quantifier: Quantifier
     variable: Local
@@ -230,7 +231,7 @@ class Quantification:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Conditional:
     """The expression `if condition then yes else no`."""
 
@@ -241,7 +242,7 @@ class Conditional:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Neighbour:
     """`successor(p)` (`offset` 1) or `predecessor(p)` (-1) on the ring of an `ordered` kind."""
 
@@ -251,7 +252,7 @@ class Neighbour:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Apply:
     """A call of a definition. The body reads the variables of `process`, which is None if it reads no variables."""
 
@@ -262,7 +263,7 @@ class Apply:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IsArmed:
     """A test of whether a process's timer is armed. It is allowed only in properties."""
 
@@ -272,7 +273,7 @@ class IsArmed:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IsUp:
     """A test of whether a process is up. It is allowed only in properties."""
 
@@ -281,7 +282,7 @@ class IsUp:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ElapsedTicks:
     """The number of ticks for which a process's timer has been armed, or -1 if it is not armed.
 
@@ -295,7 +296,7 @@ class ElapsedTicks:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IsPaused:
     """A test of whether a process is paused. Like `ElapsedTicks`, it is limited to `timed` specs and later replaced."""
 
@@ -304,7 +305,7 @@ class IsPaused:
     type: Type = BOOL
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Next:
     """The value of the operand in the successor state. It appears only in step properties and is never nested."""
 
@@ -313,7 +314,7 @@ class Next:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MessageQuantification:
     """A quantifier over in-flight messages, as in `forall vote(t) from v to c: body`. It is allowed only in properties.
 
@@ -335,7 +336,7 @@ class MessageQuantification:
     is_beside: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LeaderQuantification:
     """A quantifier over all past and present leaders and their fencing tokens: `forall n led with t: body`.
 
@@ -385,7 +386,7 @@ Expression = (
 # Statements ----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Assign:
     """An assignment, `variable := value` or `variable[key] := value`.
 
@@ -399,7 +400,7 @@ class Assign:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Arm:
     """One branch of an `if`. `condition` is None for `else`, and `point` is the branch's coverage point."""
 
@@ -409,7 +410,7 @@ class Arm:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class If:
     """A conditional statement that runs the first branch whose condition holds, if there is one."""
 
@@ -417,7 +418,7 @@ class If:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Send:
     """A send to one process. Nothing is sent if the receiver is `none`."""
 
@@ -427,7 +428,7 @@ class Send:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Broadcast:
     """A send to every process of the message's receiver kind except the sender."""
 
@@ -436,7 +437,7 @@ class Broadcast:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Reset:
     """A restart of a timer. With `since`, it counts from the last reset of that other timer, which must be armed."""
 
@@ -445,20 +446,20 @@ class Reset:
     since: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Stop:
     timer: str
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Let:
     local: Local
     value: Expression
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class For:
     """A loop that runs its body once for each element of a set.
 
@@ -472,19 +473,19 @@ class For:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Call:
     procedure: str
     arguments: tuple[Expression, ...]
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Pass:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Assert:
     condition: Expression
     span: Span = _span_field()
@@ -492,14 +493,14 @@ class Assert:
     """The error message to report if the condition is false."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Unreachable:
     """A statement that is a violation if reached. A branch or handler that starts with it is exempt from coverage."""
 
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Wait:
     """A statement that leaves the message in flight, as if it had not arrived.
 
@@ -509,7 +510,7 @@ class Wait:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Choose:
     """A nondeterministic choice of a process from a set. The model checker explores every choice.
 
@@ -529,7 +530,7 @@ Statement = (
 # Declarations --------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Part:
     """The record or list that a flattened variable or parameter belongs to.
 
@@ -547,7 +548,7 @@ class GivenConstraint(Enum):
     DISTINCT = "distinct"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Variable:
     """A state variable of a process.
 
@@ -573,7 +574,7 @@ class Variable:
         return self.given is not None or (self.durable and not disk_loss)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Timer:
     """A timer with a duration range in milliseconds, which untimed models ignore. A fixed timer has `low == high`."""
 
@@ -583,7 +584,7 @@ class Timer:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcessKind:
     name: str
     ordered: bool
@@ -595,7 +596,7 @@ class ProcessKind:
         return next(v for v in self.variables if v.name == name)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Message:
     name: str
     parameters: tuple[tuple[str, Type], ...]
@@ -606,17 +607,17 @@ class Message:
     """The record or list that each parameter belongs to. The tuple is empty if no parameter belongs to one."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnStart:
     pass
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnTimeout:
     timer: str
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnMessage:
     """The delivery of a message. `parameters` and `sender` are locals that the guard and the body can read."""
 
@@ -625,7 +626,7 @@ class OnMessage:
     sender: Local
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnInput:
     """A request from the application. It can arrive at any time with any arguments, whose types are finite."""
 
@@ -633,7 +634,7 @@ class OnInput:
     parameters: tuple[Local, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OnAction:
     """A spontaneous step, which needs no message or timer."""
 
@@ -643,7 +644,7 @@ class OnAction:
 Event = OnStart | OnTimeout | OnMessage | OnInput | OnAction
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Handler:
     """The reaction of a process of `kind` to `event`.
 
@@ -668,7 +669,7 @@ class Handler:
         return len(self.body) == 1 and isinstance(self.body[0], Wait)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Procedure:
     name: str
     kind: str
@@ -677,7 +678,7 @@ class Procedure:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Definition:
     """A named pure expression with parameters.
 
@@ -694,7 +695,7 @@ class Definition:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Confirmation:
     """The clause `confirmed by MESSAGE from a quorum within TIMER`.
 
@@ -706,7 +707,7 @@ class Confirmation:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Leader:
     """The `leader` declaration, which defines when a process of `kind` considers itself leader.
 
@@ -744,7 +745,7 @@ LIVENESS_KINDS = (PropertyKind.RECOVERS, PropertyKind.LEADS_TO, PropertyKind.STA
 CHECKED_BY_EXPLORATION = (*IN_EVERY_STATE, PropertyKind.STEP, PropertyKind.REACHABLE)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Property:
     """A named property of states, steps or runs.
 
@@ -778,7 +779,7 @@ class Property:
     """Whether each process of `quorum_of` defines a quorum in terms of its own variables."""
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MappingEntry:
     """One entry of a refinement mapping: an abstract variable expressed in the variables of one process of `kind`."""
 
@@ -787,7 +788,7 @@ class MappingEntry:
     value: Expression
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Refines:
     """A claim that this protocol refines the abstract spec named `core`.
 
@@ -798,7 +799,7 @@ class Refines:
     seen: tuple[MappingEntry, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Network:
     loss: bool
     duplication: bool
@@ -820,7 +821,7 @@ class FaultKind(Enum):
     CUT = "cut"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Fault:
     """A fault that the model may inject.
 
@@ -842,7 +843,7 @@ class Fault:
         return f"{self.kind.value}{of}{'' if self.up_to is None else f' up to {self.up_to}'}"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Timing:
     """The timing assumptions of a `timed` spec. Durations are in milliseconds.
 
@@ -881,7 +882,7 @@ class Timing:
         return ", ".join(settings)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimerClock:
     """The clock variable of a timer.
 
@@ -898,7 +899,7 @@ class TimerClock:
     top: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PauseClock:
     """The variables that track pauses of a process type.
 
@@ -912,7 +913,7 @@ class PauseClock:
     longest: int = 0
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Clocks:
     """The clock variables that `spec.clocks` added to a timed protocol.
 
@@ -933,7 +934,7 @@ class Clocks:
         return next((clock for clock in self.pauses if clock.kind == kind), None)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Bound:
     """The bound `variable <= limit`, applied to every process of `kind`."""
 
@@ -942,7 +943,7 @@ class Bound:
     limit: int
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Row:
     """One line of a `check`: a set of model configurations to explore under the same bounds.
 
@@ -967,14 +968,14 @@ class Row:
         return replace(network, **dict.fromkeys(self.kept, False))
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Check:
     name: str
     rows: tuple[Row, ...]
     span: Span = _span_field()
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CoveragePoint:
     """A handler or `if` branch that some run must take, unless the spec marks it `unreachable`."""
 

@@ -6,13 +6,13 @@ Inlining can be exponential: forty short definitions that each use the previous 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from math import prod
 from typing import get_args
 
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Apply,
@@ -45,7 +45,7 @@ MAX_MESSAGES = 100
 MAX_HANDLERS = 500
 
 
-@dataclass(frozen=True)
+@immutable
 class Extent:
     """The node count, nesting depth and loop nesting depth of a construct after inlining."""
 

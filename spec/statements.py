@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import assert_never
 
 from oneleader.spec import syntax
@@ -11,6 +11,7 @@ from oneleader.spec.declarations import bind_all
 from oneleader.spec.definitions import children, walk_with_definitions
 from oneleader.spec.expressions import check_condition, check_expression, check_set, check_values
 from oneleader.spec.flatten import infer_shape
+from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
 from oneleader.spec.protocol import (
@@ -41,7 +42,7 @@ from oneleader.spec.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
 
-@dataclass(frozen=True)
+@immutable
 class Body:
     """A type-checked block. `ok` is False if an error was reported in it."""
 

@@ -5,12 +5,11 @@ Every node records its source span. An "item" is a top-level declaration.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Source, Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Word:
     """A name as written."""
 
@@ -24,35 +23,35 @@ class Word:
 # Expressions ---------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NameOf:
     word: Word
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Number:
     value: int
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Boolean:
     value: bool
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NoneLiteral:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SelfLiteral:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Group:
     """An expression in parentheses."""
 
@@ -60,14 +59,14 @@ class Group:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CallOf:
     function: Word
     arguments: tuple[Expression, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FieldOf:
     """A field access, `object.name`, or a call on a process, `object.name(arguments)`."""
 
@@ -77,14 +76,14 @@ class FieldOf:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IndexOf:
     object: Expression
     key: Expression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Unary:
     """`not x` or `-x`."""
 
@@ -93,7 +92,7 @@ class Unary:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Binary:
     operator: str
     left: Expression
@@ -101,13 +100,13 @@ class Binary:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetLiteral:
     elements: tuple[Expression, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TupleLiteral:
     """A tuple `(a, b)`, which lists the values of a record in field order."""
 
@@ -115,7 +114,7 @@ class TupleLiteral:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetFilter:
     variable: Word
     domain: Expression
@@ -123,7 +122,7 @@ class SetFilter:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QuantifiedOver:
     quantifier: str
     variables: tuple[Word, ...]
@@ -132,7 +131,7 @@ class QuantifiedOver:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MessagesOver:
     """A quantifier over in-flight messages: `forall MESSAGE(a, b) from p to q: body`.
 
@@ -149,7 +148,7 @@ class MessagesOver:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LeadersOver:
     """A quantifier over past and present leaders: `forall p led with t: body`."""
 
@@ -160,7 +159,7 @@ class LeadersOver:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IfThenElse:
     condition: Expression
     yes: Expression
@@ -192,32 +191,32 @@ Expression = (
 # Types ---------------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NamedType:
     word: Word
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RangeType:
     low: int
     high: int
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OptionOf:
     of: TypeExpression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetOfType:
     of: TypeExpression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ListOf:
     """The type `list low..high of T`, where `low` and `high` bound the length."""
 
@@ -227,14 +226,14 @@ class ListOf:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MapFrom:
     key: Word
     value: TypeExpression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TableOf:
     """A map type with integer keys: `map from low..high to T`."""
 
@@ -244,7 +243,7 @@ class TableOf:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Enumeration:
     values: tuple[Word, ...]
     span: Span
@@ -255,7 +254,7 @@ TypeExpression = NamedType | RangeType | OptionOf | SetOfType | ListOf | MapFrom
 # Statements ----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AssignStatement:
     target: Word
     key: Expression | None
@@ -263,7 +262,7 @@ class AssignStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ConditionalArm:
     """A branch of an `if`. `condition` is None for `else`. The span runs from the keyword to the condition's end."""
 
@@ -272,13 +271,13 @@ class ConditionalArm:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IfStatement:
     arms: tuple[ConditionalArm, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SendStatement:
     message: Word
     arguments: tuple[Expression, ...]
@@ -286,14 +285,14 @@ class SendStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BroadcastStatement:
     message: Word
     arguments: tuple[Expression, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimerStatement:
     """`reset timer`, `reset timer since other` or `stop timer`."""
 
@@ -303,14 +302,14 @@ class TimerStatement:
     since: Word | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LetStatement:
     name: Word
     value: Expression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ForStatement:
     variable: Word
     domain: Expression
@@ -318,7 +317,7 @@ class ForStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WhileStatement:
     """A `while` loop. It is parsed only so that the type checker can explain why it is not supported."""
 
@@ -327,35 +326,35 @@ class WhileStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CallStatement:
     procedure: Word
     arguments: tuple[Expression, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PassStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AssertStatement:
     condition: Expression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class UnreachableStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WaitStatement:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ChooseStatement:
     """A nondeterministic choice: `choose NAME in SET`."""
 
@@ -384,26 +383,26 @@ Statement = (
 # Top-level declarations ----------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProtocolItem:
     name: Word
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DescriptionItem:
     text: str
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TypeItem:
     name: Word
     values: tuple[Word, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RecordItem:
     """A record type, such as `type ballot = (round: nat, owner: node?)`."""
 
@@ -412,7 +411,7 @@ class RecordItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class VariableMember:
     name: Word
     durable: bool
@@ -421,7 +420,7 @@ class VariableMember:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class GivenMember:
     """A per-process constant, such as `given id: distinct int 1..3`."""
 
@@ -431,14 +430,14 @@ class GivenMember:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Duration:
     amount: int
     unit: Word
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimerMember:
     name: Word
     low: Duration
@@ -449,7 +448,7 @@ class TimerMember:
 Member = VariableMember | GivenMember | TimerMember
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcessItem:
     name: Word
     ordered: bool
@@ -457,14 +456,14 @@ class ProcessItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Parameter:
     name: Word
     type: TypeExpression
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MessageItem:
     name: Word
     parameters: tuple[Parameter, ...]
@@ -473,7 +472,7 @@ class MessageItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class HandlerItem:
     """A handler declaration.
 
@@ -495,7 +494,7 @@ class HandlerItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcedureItem:
     name: Word
     parameters: tuple[Parameter, ...]
@@ -504,7 +503,7 @@ class ProcedureItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class DefinitionItem:
     name: Word
     parameters: tuple[Parameter, ...]
@@ -513,7 +512,7 @@ class DefinitionItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class LeaderItem:
     kind: Word | None
     condition: Expression
@@ -524,7 +523,7 @@ class LeaderItem:
     until: Word | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MappingPart:
     """One entry of a refinement mapping, such as `role = follower`, which defines a variable of the abstract spec."""
 
@@ -534,7 +533,7 @@ class MappingPart:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class RefinesItem:
     """A refinement claim, such as `refines members, role = follower`."""
 
@@ -543,7 +542,7 @@ class RefinesItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class WritesItem:
     """A declaration of fenced storage, such as `writes at storage with token newest`."""
 
@@ -552,7 +551,7 @@ class WritesItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class QuorumPart:
     """The clause `with a quorum of node`, or `with one client` if `one` is true. `kind` is None if omitted."""
 
@@ -561,7 +560,7 @@ class QuorumPart:
     one: bool = False
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class PropertyItem:
     """A property declaration.
 
@@ -582,13 +581,13 @@ class PropertyItem:
     within: Duration | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NetworkItem:
     words: tuple[Word, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FaultPart:
     """One fault. `words` spell its name, and `kind` is the affected process type, if one is specified."""
 
@@ -598,13 +597,13 @@ class FaultPart:
     kind: Word | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FaultsItem:
     faults: tuple[FaultPart, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class AssumptionPart:
     """A fairness assumption, such as `eventually calm` or `weak timeout election`."""
 
@@ -612,13 +611,13 @@ class AssumptionPart:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class FairnessItem:
     assumptions: tuple[AssumptionPart, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SizePart:
     """Process counts, such as `3, 4, 5 nodes`. `kind` is the type's name in singular or plural, or None if omitted."""
 
@@ -627,7 +626,7 @@ class SizePart:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoundPart:
     """A bound on a variable, such as `term <= 3` or `node.term <= 3`."""
 
@@ -637,7 +636,7 @@ class BoundPart:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ExcludedFaultPart:
     """An excluded fault, such as `without disk loss`. Its name is stored as a single `Word`."""
 
@@ -645,13 +644,13 @@ class ExcludedFaultPart:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CheckRow:
     parts: tuple[SizePart | BoundPart | ExcludedFaultPart, ...]
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class CheckItem:
     name: Word
     rows: tuple[CheckRow, ...]
@@ -659,7 +658,7 @@ class CheckItem:
     span: Span
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ClockPart:
     """One setting of a `timed` declaration.
 
@@ -673,7 +672,7 @@ class ClockPart:
     high: Duration | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class TimedItem:
     parts: tuple[ClockPart, ...]
     span: Span
@@ -701,7 +700,7 @@ Item = (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Comment:
     """A comment, including its `#`. `alone` is true if there is no code on its line."""
 
@@ -710,7 +709,7 @@ class Comment:
     span: Span
 
 
-@dataclass(frozen=True)
+@immutable
 class File:
     """A parsed file: its declarations in order, and its comments, which are not attached to declarations."""
 

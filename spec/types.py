@@ -8,20 +8,21 @@ tuple with one entry for each process of the key type.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from math import prod
 from typing import Any, assert_never
+
+from oneleader.spec.immutable import immutable
 
 Value = Any
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class BoolType:
     def __str__(self) -> str:
         return "bool"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class EnumType:
     """An enumeration. `name` is empty if the type is written inline."""
 
@@ -32,7 +33,7 @@ class EnumType:
         return self.name or " | ".join(self.values)
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NatType:
     """The natural numbers. The type is unbounded; a `check` supplies a bound."""
 
@@ -40,7 +41,7 @@ class NatType:
         return "nat"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class IntType:
     low: int
     high: int
@@ -49,7 +50,7 @@ class IntType:
         return f"int {self.low}..{self.high}"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class NumberType:
     """The unbounded integers, which result from arithmetic.
 
@@ -60,7 +61,7 @@ class NumberType:
         return "number"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class ProcessType:
     """The identifier of a process of the given kind."""
 
@@ -70,7 +71,7 @@ class ProcessType:
         return self.kind
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class OptionType:
     of: ScalarType
 
@@ -78,7 +79,7 @@ class OptionType:
         return f"{self.of}?"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class SetType:
     of: ProcessType
 
@@ -86,7 +87,7 @@ class SetType:
         return f"set of {self.of}"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class MapType:
     """A total map from all processes of the kind `key`."""
 

@@ -20,7 +20,6 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import cache, partial
 from itertools import product
 from math import prod
@@ -34,6 +33,7 @@ from oneleader.modelcheck.analysis.partial_eval import SELF, UNKNOWN, KnownScope
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.semantics.renaming import begin_alike, rename_packet, rename_values
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Arithmetic,
@@ -93,7 +93,7 @@ BUDGET_STEPS = 5 * DEFAULT_BUDGET_STEPS
 Local = tuple[Value, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class DeadMessages:
     """The dead packets for receivers of one process type, keyed by receiver and by the values of `variables`.
 

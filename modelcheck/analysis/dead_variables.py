@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
 from itertools import product
 from typing import assert_never
 
@@ -23,6 +22,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.definitions import children
 from oneleader.spec.environment import StateLoss, find_state_losses
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import (
@@ -63,7 +63,7 @@ from oneleader.spec.types import BoolType, EnumType, Value
 Values = frozenset[Value]
 
 
-@dataclass(frozen=True)
+@immutable
 class DeadVariable:
     """A rule that `variable` of a process of type `kind` is dead while `control` has one of `values`.
 
@@ -76,7 +76,7 @@ class DeadVariable:
     values: Values
 
 
-@dataclass(frozen=True)
+@immutable
 class _AbstractState:
     """The abstract state within a handler.
 
@@ -88,7 +88,7 @@ class _AbstractState:
     stale: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class _Query:
     """The subject of one analysis. `watched` is a variable, or a timer if `timer` is true. `control` may be empty."""
 

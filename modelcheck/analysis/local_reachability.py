@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import product
 from typing import assert_never
 
@@ -30,6 +30,7 @@ from oneleader.modelcheck.analysis.possible_effects import (
 )
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State
 from oneleader.modelcheck.semantics.reference import enumerate_values
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Handler, OnAction, OnInput, OnMessage, OnStart, OnTimeout
 from oneleader.spec.types import Value
 
@@ -39,7 +40,7 @@ MAX_EXACT_STEPS = 20_000
 """The number of steps after which an analysis with exact numbers, which has many more local states, gives up."""
 
 
-@dataclass(frozen=True)
+@immutable
 class AbstractState:
     """An abstract local state: the variables, which may be `UNKNOWN`, and the armed flags of the timers."""
 

@@ -7,11 +7,11 @@ parts. The evaluation is sound but incomplete: it may return `UNKNOWN` for an ex
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Final, NamedTuple, assert_never
 
 from oneleader.modelcheck.semantics.evaluate import apply_operator, compare
 from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Apply,
     Arithmetic,
@@ -59,7 +59,7 @@ SELF: Final = "self"
 """A reserved name. If a scope's `values` contain it, it overrides `me` as the value of `self`."""
 
 
-@dataclass(frozen=True)
+@immutable
 class UnknownAbove:
     """An unknown number that is greater than `limit`."""
 

@@ -6,12 +6,13 @@ A `nat` is tracked exactly only up to `AbstractPath.exact_up_to`, and by default
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.analysis.partial_eval import UNKNOWN, KnownScope, evaluate_partially
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate, kind_of
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Assert,
     Assign,
@@ -57,7 +58,7 @@ class AnalysisLimitError(Exception):
     """The analysis exceeded its size limit."""
 
 
-@dataclass(frozen=True)
+@immutable
 class AbstractPath:
     """One abstract path through a handler.
 

@@ -6,10 +6,11 @@ Partial-order reduction uses this to limit the combinations of local states on w
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import islice
 
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads, walk_nodes
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import (
@@ -33,7 +34,7 @@ Places = frozenset[tuple[str, str]]
 MAX_NAMED_PROCESSES = 2
 
 
-@dataclass(frozen=True)
+@immutable
 class ReadSet:
     """The read set of a property.
 

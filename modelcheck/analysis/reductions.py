@@ -10,7 +10,6 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 
 from oneleader.modelcheck.analysis.budget import BudgetExceededError
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages, find_dead_messages
@@ -18,6 +17,7 @@ from oneleader.modelcheck.analysis.dead_variables import DeadVariable, find_alwa
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, find_epochs, find_shifted_dead_messages
 from oneleader.modelcheck.semantics.model import Model, Packet
 from oneleader.spec.environment import may_be_split
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 
 SYMMETRY = "symmetry"
@@ -31,7 +31,7 @@ PARTIAL_ORDER = "partial order"
 ALL = frozenset((SYMMETRY, DEAD_VARIABLES, ALWAYS_ARMED, DEAD_MESSAGES))
 
 
-@dataclass(frozen=True)
+@immutable
 class Reductions:
     """The reductions for one model. `messages` assumes that dead variables have already been reset."""
 

@@ -27,6 +27,7 @@ from oneleader.modelcheck.analysis.dead_variables import list_restart_kinds
 from oneleader.modelcheck.analysis.partial_eval import UnknownAbove
 from oneleader.modelcheck.semantics.model import Model, Packet, State
 from oneleader.spec.definitions import children
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
@@ -72,7 +73,7 @@ Place = tuple[object, ...]
 """One of `variable KIND NAME`, `argument MESSAGE POSITION`, `local IDENTITY` and `result DEFINITION`."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Epoch:
     """The variables, as (process type, name), and arguments, as (message, position), that are shifted together."""
 

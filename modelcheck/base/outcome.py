@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Protocol
 
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 
 
 class Status(Enum):
@@ -25,7 +25,7 @@ class Status(Enum):
     LOST = 8
 
 
-@dataclass(frozen=True)
+@immutable
 class Limits:
     """The limits of a search. 0 or None means no limit.
 
@@ -40,7 +40,7 @@ class Limits:
     max_states: int = 0
 
 
-@dataclass(frozen=True)
+@immutable
 class Progress:
     """The progress of a running search.
 
@@ -55,7 +55,7 @@ class Progress:
     about: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class Hit:
     """A violation or witness of a property, found after `length` steps.
 
@@ -69,7 +69,7 @@ class Hit:
     is_shortest: bool = True
 
 
-@dataclass(frozen=True)
+@immutable
 class SamplingInfo:
     """The seed and the number of the random walks that replaced an exhaustive search."""
 
@@ -77,7 +77,7 @@ class SamplingInfo:
     walks: int
 
 
-@dataclass(frozen=True)
+@immutable
 class Outcome:
     """The result of a search.
 

@@ -8,11 +8,11 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any
 
 from oneleader import __version__, format_install_command
+from oneleader.spec.immutable import immutable
 
 LOCAL, AUTO, CLIENT = "local", "auto", "ray://"
 LOOPBACK = "127.0.0.1"
@@ -31,7 +31,7 @@ class ClusterError(Exception):
     """The cluster cannot be reached, started or used."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Machine:
     name: str
     cores: int

@@ -9,7 +9,6 @@ from __future__ import annotations
 import heapq
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import count
 
 from oneleader.modelcheck.liveness import reference_recovers as reference
@@ -18,6 +17,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepK
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_step
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 
 MAX_STATES = 1_500
@@ -27,7 +27,7 @@ MAX_EXCESS = 8
 CHANNEL = "channel"
 
 
-@dataclass(frozen=True)
+@immutable
 class BlockedRun:
     """A run that reaches a bound before the goal.
 

@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.show import show, show_duration
 
 NEVER = "the goal may never be reached"
 
 
-@dataclass(frozen=True)
+@immutable
 class BoundedResponseResult:
     """The result of checking a `recovers ... within` property.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -25,12 +25,13 @@ from oneleader.modelcheck.native.build import CompilationError, CompilerNotFound
 from oneleader.modelcheck.native.checkpoint import SUFFIX
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
 
 Future = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckpointSettings:
     """The `--resume` directory, and a callback for remarks about the checkpoints of undecided properties."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
@@ -28,6 +28,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.show import show
 
@@ -43,7 +44,7 @@ def sample_evenly(states: Sequence[T]) -> Sequence[T]:
     return states[:: -(-len(states) // MAX_DEAD_END_CANDIDATES)] if states else states
 
 
-@dataclass(frozen=True)
+@immutable
 class TraceBuilder:
     """Converts packed states to runs of the reference semantics."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import Literal
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
@@ -14,6 +13,7 @@ from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.fairness import Fairness
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.show import show
 
@@ -28,7 +28,7 @@ HELD_UP = "a run can reach a timelock, a state in which time cannot advance"
 STOPS_SHORT = "before it reaches the goal, a run hits a bound"
 
 
-@dataclass(frozen=True)
+@immutable
 class LeadsToResult:
     """The result of checking a `leads_to` property under `fairness`.
 

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs, find_shifted_dead_messages
 from oneleader.modelcheck.semantics.model import Model, Packet, State
 from oneleader.modelcheck.semantics.reference import process_state
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class LiveMessages:
     """A filter for the dead messages of a prepared model."""
 

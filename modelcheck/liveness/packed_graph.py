@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_p
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
@@ -23,6 +23,7 @@ from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, Se
 from oneleader.modelcheck.native.precompile import is_prepared, prepare, take_prepared
 from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_tier
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
 NO_STATE = 2**32 - 1
@@ -54,7 +55,7 @@ class _Recovery(ctypes.Structure):
     ]
 
 
-@dataclass(frozen=True)
+@immutable
 class Recovery:
     """The result of `Graph.recover`.
 
@@ -81,7 +82,7 @@ class SearchStoppedError(Exception):
         self.status = status
 
 
-@dataclass(frozen=True)
+@immutable
 class CompiledModel:
     """A prepared model, compiled with the goals of a property."""
 
@@ -168,7 +169,7 @@ def compile_with_goals(model: Model, goals: Goals, reductions: Reductions) -> Co
     return CompiledModel(Explorer(emitted, library, optimizer))
 
 
-@dataclass(frozen=True)
+@immutable
 class Graph:
     """A state graph whose states are indexed in order of discovery. It is valid only inside `open_graph`."""
 

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.liveness.blocked_run import (
     BlockedRun,
 )
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
 
-@dataclass(frozen=True)
+@immutable
 class RecoversResult:
     """The result of checking a `recovers` property.
 

@@ -6,7 +6,6 @@ It is a fixed-point iteration: after `k` rounds, `late` holds the states from wh
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import (
@@ -21,6 +20,7 @@ from oneleader.modelcheck.liveness.reference_recovers import (
 )
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import advance_clocks
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
 OWED = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
@@ -48,7 +48,7 @@ def iter_fault_free_steps(model: Model, state: State) -> Iterator[tuple[State | 
             yield None, successor.step.kind
 
 
-@dataclass(frozen=True)
+@immutable
 class WorstCaseDelay:
     """The worst-case time to reach a goal.
 

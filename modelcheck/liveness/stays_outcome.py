@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.show import show
 
@@ -20,7 +20,7 @@ UNHEARD = "there is no quorum"
 RESTLESS = "the condition holds in no steady state, even without faults"
 
 
-@dataclass(frozen=True)
+@immutable
 class StaysResult:
     """The result of checking a `stays` property.
 

@@ -13,7 +13,6 @@ import sys
 from collections.abc import Generator, Iterator
 from contextlib import closing, contextmanager, suppress
 from contextvars import ContextVar
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from threading import get_ident
@@ -22,6 +21,7 @@ from typing import Self
 from oneleader.modelcheck.native import library_cache
 from oneleader.modelcheck.native.compiler_process import Process, run_compiler, scratch_directory
 from oneleader.spec.cache import writable_cache
+from oneleader.spec.immutable import immutable
 
 OPTIMISED, QUICKLY_COMPILED, UNOPTIMISED = "-O3", "-O1", "-O0"
 """Optimization levels. A lower level compares as less."""
@@ -128,7 +128,7 @@ def _identify_compiler(command: tuple[str, ...]) -> str:
     return f"{command} {status.st_size} {status.st_mtime_ns}"
 
 
-@dataclass(frozen=True)
+@immutable
 class Target:
     """A shared library: its source, its optimization level, and the source of an engine to link it with, if any.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native import fingerprints
@@ -27,9 +27,10 @@ from oneleader.modelcheck.native.world import emit_erase_functions, emit_partiti
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class ModelSource:
     """A model's C program, and the meaning of the numbers in it.
 

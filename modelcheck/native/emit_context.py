@@ -14,11 +14,12 @@ from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actio
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Expression, Handler, OnAction, OnInput, OnMessage, OnStart, OnTimeout, ProcessKind
 from oneleader.spec.types import Type
 
 
-@dataclass(frozen=True)
+@immutable
 class Goals:
     """The goals of a liveness check.
 
@@ -32,7 +33,7 @@ class Goals:
     elects: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class LivenessCheck:
     """The goals of one liveness property, and the model and the reductions with which it is checked."""
 

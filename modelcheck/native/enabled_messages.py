@@ -9,12 +9,12 @@ conditions again.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression
 from oneleader.modelcheck.native.state_layout import Block
 from oneleader.spec.conditions import MIRRORED
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Compare,
@@ -47,7 +47,7 @@ from oneleader.spec.types import (
 ALL = "~UINT64_C(0)"
 
 
-@dataclass(frozen=True)
+@immutable
 class MessageFilter:
     """The filter for one message type.
 
@@ -60,7 +60,7 @@ class MessageFilter:
     by_sender: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class _Mask:
     """A C mask expression. It is `exact` if it has only the bits for which the condition holds."""
 
@@ -68,7 +68,7 @@ class _Mask:
     exact: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class _HandlerScope:
     """The meaning of the names in a handler's conditions, before the handler has changed anything."""
 

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from threading import Event, Thread
 from typing import Self
@@ -20,6 +20,7 @@ from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.packing import pack, unpack
 from oneleader.modelcheck.native.tiers import Optimizer, load_tiered, plan_tiers
 from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.spec.immutable import immutable
 
 Words = tuple[int, ...]
 
@@ -49,7 +50,7 @@ class _Progress(ctypes.Structure):
     ]
 
 
-@dataclass(frozen=True)
+@immutable
 class Explorer:
     """A compiled model. Its states are packed words, which `decode` converts to states of the reference semantics."""
 

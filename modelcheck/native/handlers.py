@@ -7,7 +7,7 @@ Bounds are checked only then, because the language applies them to the result of
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression, emit_map_entry, emit_set_loop
@@ -15,6 +15,7 @@ from oneleader.modelcheck.native.rows import flat_cell
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, local_name, to_code
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Assert,
@@ -61,7 +62,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Bounds:
     """The names of the bounds that can cut off a step, in the order of the flags of `bound_reached`."""
 
@@ -91,7 +92,7 @@ def name_bounds(model: Model) -> dict[tuple[str, str | int], str]:
     return names
 
 
-@dataclass(frozen=True)
+@immutable
 class ReturnTemplates:
     """C templates for the ways in which an event function can end.
 
@@ -106,7 +107,7 @@ class ReturnTemplates:
     failed: str = "fail(w, taken);"
 
 
-@dataclass(frozen=True)
+@immutable
 class Emitter:
     """The context in which statements are translated."""
 
@@ -338,7 +339,7 @@ def _emit_broadcast(statement: Broadcast, emitter: Emitter) -> str:
 # Events ----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class EventFunction:
     """The C function for one event. Its parameters are those of the event, preceded by the sender for a message."""
 

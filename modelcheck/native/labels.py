@@ -7,13 +7,14 @@ tries them, so that deliveries come before timeouts. The remaining bits record w
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import IntEnum
 from math import prod
 
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Name, Step, StepKind
 from oneleader.spec.environment import find_step
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Value
 
 SORT_BITS, SHIFT_BITS = 24, 27
@@ -27,7 +28,7 @@ class ActionKind(IntEnum):
     FAULT = 4
 
 
-@dataclass(frozen=True)
+@immutable
 class Action:
     """An action, the unit to which fairness applies.
 

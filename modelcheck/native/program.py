@@ -6,16 +6,17 @@ build, because the engine's unit is the same for nearly all models and is compil
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.native.labels import SHIFT_BITS, SORT_BITS, ActionKind
 from oneleader.modelcheck.native.source import read_c_source
+from oneleader.spec.immutable import immutable
 
 MIN_STATE_CAPACITY, MIN_PROPERTY_CAPACITY, MIN_COVER_CAPACITY = 16, 32, 4
 """Array lengths in the separately compiled engine. A model that needs more gets an engine with the next power of 2."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Dimensions:
     """The number of 64-bit words in a state, and the numbers of properties, coverage points and bounds."""
 
@@ -25,7 +26,7 @@ class Dimensions:
     bounds: int
 
 
-@dataclass(frozen=True)
+@immutable
 class Program:
     """A model's C code, and the choice of engine code that goes with it.
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Callable
 from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
-from dataclasses import dataclass
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, SamplingInfo, Status
@@ -16,6 +15,7 @@ from oneleader.modelcheck.native.features import emit_features
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.trace_reconstruction import without_loops
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 
 MAX_WALK_STEPS = 1000
 """The default maximum length of a walk, in steps."""
@@ -32,7 +32,7 @@ class _Options(ctypes.Structure):
     ]
 
 
-@dataclass(frozen=True)
+@immutable
 class WalkResult:
     """The result of random walks. If there is a violation, `way` holds the canonical states that lead to it."""
 

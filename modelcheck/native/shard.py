@@ -11,7 +11,6 @@ import os
 import tempfile
 from contextlib import ExitStack
 from ctypes import POINTER, byref, c_double, c_int, c_uint32, c_uint64, c_void_p
-from dataclasses import dataclass
 from pathlib import Path
 from threading import Lock
 from typing import TYPE_CHECKING, Any, TypeAlias
@@ -20,6 +19,7 @@ from oneleader.modelcheck.native.build import build, load
 from oneleader.modelcheck.native.emit import ModelSource
 from oneleader.modelcheck.native.engine import NumberOverflowError, Words
 from oneleader.modelcheck.native.source import read_c_source
+from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:
     from numpy import uint8
@@ -43,7 +43,7 @@ class _Figures(ctypes.Structure):
     ]
 
 
-@dataclass(frozen=True)
+@immutable
 class ShardStatistics:
     """A shard's statistics for the level under construction.
 

@@ -17,6 +17,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import may_be_down, may_be_split
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Broadcast, Message, Send
 from oneleader.spec.types import (
@@ -110,7 +111,7 @@ def bits_for(codes: int) -> int:
 # Blocks of a row -------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class Dim:
     """An axis of a block.
 
@@ -124,12 +125,12 @@ class Dim:
     subset: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class PlainValue:
     """Cell content that does not refer to processes."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ProcessCode:
     """Cell content that is the index of a process of type `kind`, plus `first`."""
 
@@ -144,7 +145,7 @@ class Members:
     kind: str
 
 
-@dataclass(frozen=True)
+@immutable
 class MessageCode:
     """Cell content that is 0 or the code of a message between two process types. See `Layout.code_ranges`."""
 
@@ -155,7 +156,7 @@ class MessageCode:
 Content = PlainValue | ProcessCode | Members | MessageCode
 
 
-@dataclass(frozen=True)
+@immutable
 class Block:
     """An array of equally wide cells in a row, which starts at `word` and `shift` and has `per_word` cells per word."""
 
@@ -197,7 +198,7 @@ class Block:
         row[word] = row[word] & ~(mask << shift) | (value & mask) << shift
 
 
-@dataclass(frozen=True)
+@immutable
 class Row:
     """The layout of one row. `used` is the number of bits in use in each word."""
 
@@ -240,7 +241,7 @@ def _lay_out_row(blocks: Iterable[Block]) -> Row:
 # The layout of a model -------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class SentMessageType:
     """A message type that is sent. `broadcast_only` is true if it is never sent to a single receiver."""
 
@@ -248,7 +249,7 @@ class SentMessageType:
     broadcast_only: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class Layout:
     """The layout of a model's states.
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 
 from oneleader.modelcheck.native import precompile
 from oneleader.modelcheck.native.build import (
@@ -24,12 +23,13 @@ from oneleader.modelcheck.native.build import (
     load,
 )
 from oneleader.modelcheck.native.program import Program
+from oneleader.spec.immutable import immutable
 
 OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 5.0}
 """How long searches run before each level is compiled. By then, it would have saved about its compilation time."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Tier:
     target: Target
     after_cpu_seconds: float

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
 from itertools import accumulate, pairwise
 
 from rich.text import Text
@@ -21,6 +20,7 @@ from oneleader.modelcheck.traces.describe import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
+from oneleader.spec.immutable import immutable
 
 MIN_TEXT_COLUMNS = 40
 """The minimum width of the description column. If less is available, the lifelines are omitted."""
@@ -31,7 +31,7 @@ MIN_LABELLED_GAP_COLUMNS = 8
 """The minimum distance between lifelines when arrows are labelled."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Glyphs:
     """The characters that a chart is drawn with.
 
@@ -139,7 +139,7 @@ def _render_lines(trace: Trace, width: int, ascii_only: bool) -> Iterator[Line]:
 # Layout --------------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class Columns:
     """The horizontal layout of a chart.
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
 from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
@@ -38,6 +38,7 @@ from oneleader.modelcheck.search.no_compiler import TOO_MANY_STATES, TOO_MANY_ST
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
 
 SAFETY, LIVENESS, SANITY = GROUPS = ("safety", "liveness", "sanity")
@@ -62,7 +63,7 @@ NEXT_STEPS = {
 }
 
 
-@dataclass(frozen=True)
+@immutable
 class Column:
     """What distinguishes one column of the table. Searches that differ only in `given` constants share a column."""
 

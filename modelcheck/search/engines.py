@@ -9,7 +9,7 @@ import math
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from functools import partial
 from pathlib import Path
@@ -42,6 +42,7 @@ from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
@@ -58,7 +59,7 @@ class EngineKind(Enum):
     PYTHON = "python"
 
 
-@dataclass(frozen=True)
+@immutable
 class Engine:
     """An engine prepared for one model.
 
@@ -76,7 +77,7 @@ class Engine:
     """Whether the limits of `no_compiler` apply."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Choice:
     """The user's choice of engine and reductions.
 

@@ -17,6 +17,7 @@ from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Fault, Protocol, Row
 from oneleader.spec.settings import MAX_SIZE
 
@@ -63,7 +64,7 @@ class Dimension:
         return self.seconds[-1] * max(self.seconds[-1] / max(self.seconds[-2], 1e-3), 1.5)
 
 
-@dataclass(frozen=True)
+@immutable
 class DeepeningResult:
     """How far each bound of a check was raised, and the verdict with a violation if one was found."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
@@ -20,12 +20,13 @@ from oneleader.modelcheck.search.engines import Choice, Engine, EngineKind, Engi
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.shrink import SHORTENING_SECONDS, shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 
 ANALYSIS_SECONDS = 10.0
 """The time budget passed to the search for reductions, which may use half of it."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Sampling:
     """The settings for random walks. `walks` is the maximum number of walks, or 0 for no limit."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from typing import Literal
 
@@ -11,6 +10,7 @@ from oneleader.modelcheck.liveness.check import Future
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 
@@ -40,7 +40,7 @@ STANDARD = "standard"
 """The `kind` of the built-in properties, which a spec does not declare."""
 
 
-@dataclass(frozen=True)
+@immutable
 class PropertyResult:
     """The result for one property. `length` is the number of steps in the shortest violation or witness."""
 
@@ -53,7 +53,7 @@ class PropertyResult:
     """The faults that the property excludes with `without`."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Exploration:
     """The result of checking one model, that is, one size under one row of bounds.
 
@@ -92,7 +92,7 @@ class Exploration:
         return Status.CANCELLED in statuses
 
 
-@dataclass(frozen=True)
+@immutable
 class Coverage:
     """The coverage of the spec over all explorations.
 
@@ -112,7 +112,7 @@ class Coverage:
     """The raised bounds under which each missing item is reached, where known. An unwitnessed property has line 0."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Verdict:
     """The verdict of one check.
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import chain, combinations, permutations
 from operator import add, eq, ge, gt, le, lt, mul, ne, sub
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, link_order, packet_order
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Apply,
     Arithmetic,
@@ -58,7 +59,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Scope:
     """The environment in which an expression is evaluated.
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
+from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Definition, Property, PropertyKind, Protocol
 from oneleader.spec.types import SetType
@@ -29,7 +29,7 @@ STANDARD_TEXTS = {
 }
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckedProperty:
     """A property that a search checks.
 

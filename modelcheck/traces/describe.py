@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 
 from oneleader.modelcheck.semantics.model import (
@@ -32,12 +32,13 @@ from oneleader.modelcheck.traces.step_text import (
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import environment
 from oneleader.spec.clocks import hidden_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, PropertyKind
 from oneleader.spec.show import show, show_value
 from oneleader.spec.types import MapType
 
 
-@dataclass(frozen=True)
+@immutable
 class Arrow:
     """A message that is delivered or lost."""
 
@@ -47,7 +48,7 @@ class Arrow:
     lost: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class ProcessStatus:
     """The status of a process after a step.
 
@@ -68,7 +69,7 @@ class Tone(Enum):
     PLAIN = "plain"
 
 
-@dataclass(frozen=True)
+@immutable
 class Note:
     text: str
     tone: Tone = Tone.PLAIN
@@ -77,7 +78,7 @@ class Note:
         return self.text
 
 
-@dataclass(frozen=True)
+@immutable
 class StepDescription:
     """The description of one step, or of several consecutive ticks.
 
@@ -121,7 +122,7 @@ ARBITRARY = "a state that satisfies the invariant, not necessarily reachable"
 FAULTS = frozenset({step.name for step in environment.FAULTS.values()} | {environment.LOSS.name})
 
 
-@dataclass(frozen=True)
+@immutable
 class Conclusion:
     """The conclusion of a trace: a one-sentence verdict, the property's text and description, and an explanation."""
 
@@ -132,7 +133,7 @@ class Conclusion:
     clauses: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class TraceDescription:
     """The description of a whole trace.
 

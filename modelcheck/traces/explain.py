@@ -6,7 +6,7 @@ An explanation names the responsible subexpressions, the processes involved and 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import product
 from typing import NamedTuple
 
@@ -36,6 +36,7 @@ from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec.clocks import restore_time_syntax
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.definitions import children
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Apply,
     Comprehension,
@@ -108,7 +109,7 @@ def explain_witness(model: Model, claim: Property, state: State) -> tuple[str, .
     raise ValueError(f"`{claim.name}` is false here")
 
 
-@dataclass(frozen=True)
+@immutable
 class Clause:
     """A top-level conjunct of a property. `holds` is None if it was not evaluated because an earlier one is false."""
 
@@ -227,7 +228,7 @@ def _format_self_binding(scope: Scope) -> tuple[str, ...]:
     return () if scope.me is None else (f"self = {scope.me}",)
 
 
-@dataclass(frozen=True)
+@immutable
 class _Reason:
     """A sentence of an explanation, with the variable bindings that apply to it."""
 
@@ -354,7 +355,7 @@ def _format_other_witnesses(others: list[str]) -> str:
     return f"likewise for {shown}" + (f"; and {more} more" if more > 0 else "")
 
 
-@dataclass(frozen=True)
+@immutable
 class _Expansion:
     """The body of a definition, with the scope and bindings of one call."""
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class Violation:
     """A violated property: its name, its text and an explanation of why it is false.
 
@@ -22,7 +21,7 @@ class Violation:
     """A headline that replaces the default "... is false" when the trace is rendered."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Explanation:
     """The conclusion and explanation of a trace that is not about a property."""
 
@@ -31,7 +30,7 @@ class Explanation:
     clauses: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@immutable
 class Trace:
     """A sequence of steps. `steps[i]` leads from state i to state i + 1; the last step may fail and have no state.
 

@@ -1,0 +1,82 @@
+"""Define frozen dataclasses at a lower cost at import time.
+
+`dataclass(frozen=True)` compiles six methods for each class, and `oneleader check` imports about 280 such classes.
+Here only the constructor is compiled, and the classes share the code of the other methods.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import MISSING, FrozenInstanceError, dataclass, field, fields
+from operator import attrgetter
+from typing import Any, NoReturn, TypeVar, dataclass_transform
+
+T = TypeVar("T")
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def immutable(cls: type[T]) -> type[T]:
+    """Turn a class into a dataclass that behaves like one with `frozen=True`.
+
+    Raises:
+        TypeError: The class has `__post_init__`, or a field with an option other than `default`, `compare` and `repr`.
+            Use `dataclass` for such a class.
+    """
+    cls.__doc__ = cls.__doc__ or cls.__name__  # Otherwise `dataclass` formats the signature, which is slow.
+    result: Any = dataclass(init=False, eq=False, repr=False)(cls)
+    get_key = _make_tuple_getter([attribute.name for attribute in fields(result) if attribute.compare])
+
+    def is_equal(self: object, other: object) -> Any:
+        return get_key(self) == get_key(other) if type(self) is type(other) else NotImplemented
+
+    def compute_hash(self: object) -> int:
+        return hash(get_key(self))
+
+    methods = {
+        "__init__": _compile_constructor(cls),
+        "__eq__": is_equal,
+        "__hash__": compute_hash,
+        "__repr__": _format_instance,
+        "__setattr__": _reject_change,
+        "__delattr__": _reject_change,
+    }
+    for name, method in methods.items():
+        if vars(cls).get(name) is None:
+            setattr(cls, name, method)
+    return cls
+
+
+def _compile_constructor(cls: Any) -> Any:
+    attributes = fields(cls)
+    if hasattr(cls, "__post_init__") or any(
+        item.default_factory is not MISSING or item.kw_only or not item.init or item.hash is not None
+        for item in attributes
+    ):
+        raise TypeError(f"{cls.__name__} uses a feature of `dataclass` that `immutable` does not support")
+    defaults = {item.name: item.default for item in attributes if item.default is not MISSING}
+    parameters = [f"{item.name}={item.name}" if item.name in defaults else item.name for item in attributes]
+    body = "; ".join(f"__set(self, {item.name!r}, {item.name})" for item in attributes) or "pass"
+    namespace: dict[str, Any] = {**defaults, "__set": object.__setattr__}
+    exec(f"def __init__(self, {', '.join(parameters)}): {body}", namespace)
+    constructor = namespace["__init__"]
+    constructor.__qualname__ = f"{cls.__qualname__}.__init__"
+    return constructor
+
+
+def _make_tuple_getter(names: list[str]) -> Callable[[object], tuple[object, ...]]:
+    match names:
+        case []:
+            return lambda _: ()
+        case [name]:
+            return lambda instance: (getattr(instance, name),)
+        case _:
+            return attrgetter(*names)
+
+
+def _format_instance(self: Any) -> str:
+    values = [f"{attribute.name}={getattr(self, attribute.name)!r}" for attribute in fields(self) if attribute.repr]
+    return f"{type(self).__qualname__}({', '.join(values)})"
+
+
+def _reject_change(self: object, name: str, *_: object) -> NoReturn:
+    raise FrozenInstanceError(f"cannot change field {name!r} of {type(self).__name__}")
