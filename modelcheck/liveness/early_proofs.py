@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from concurrent.futures import BrokenExecutor
 from contextlib import ExitStack
 from dataclasses import replace
 
@@ -28,6 +27,7 @@ def try_proofs_in_background(
     run in this process, and `meanwhile` is not called.
     """
     # These modules are imported late because most checks start no process.
+    from concurrent.futures import BrokenExecutor
     from multiprocessing import current_process
 
     from oneleader.modelcheck.base.executor import process_pool

@@ -20,7 +20,6 @@ from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
-from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.blocking_bounds import with_what_stops_it
 from oneleader.modelcheck.search.checks import Options, Watch, build_interrupted_verdict, describe_sizes
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -78,6 +77,8 @@ class CheckResult(Result):
 
     def to_json(self) -> dict[str, Any] | list[dict[str, Any]]:
         """Return one verdict if one check was requested, and otherwise a list of verdicts."""
+        from oneleader.modelcheck.render.verdict_json import verdict_to_json  # msgspec is slow to import.
+
         last = len(self.planned_verdicts) - 1
         documents = [
             verdict_to_json(verdict, self.beyond if index == last else None)

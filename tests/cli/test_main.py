@@ -175,7 +175,8 @@ def test_internal_error_exits_with_3(monkeypatch: pytest.MonkeyPatch, capsys: py
 
 def test_check_import_does_not_load_liveness_dependencies() -> None:
     """SciPy and its like take as long to be imported as most checks take."""
-    asked = "import sys, oneleader.cli.check; print({'numpy', 'scipy', 'networkx'} & set(sys.modules))"
+    slow_modules = {"numpy", "scipy", "networkx", "msgspec", "concurrent.futures"}
+    asked = f"import sys, oneleader.cli.check; print({slow_modules} & set(sys.modules))"
     done = subprocess.run([sys.executable, "-c", asked], capture_output=True, text=True, check=True)
     assert done.stdout == "set()\n"
 
