@@ -6,10 +6,11 @@ A definition is checked on first use, so definitions can appear in any order.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import fields, is_dataclass
+from typing import get_args
 
 from oneleader.spec import syntax
 from oneleader.spec.declarations import bind_parameters
+from oneleader.spec.fields import field_names
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import reject_unbound_options
 from oneleader.spec.protocol import (
@@ -148,19 +149,18 @@ def reads_others(part: Expression) -> bool:
     return isinstance(part, Read) and not isinstance(part.process, Self)
 
 
+_EXPRESSION_CLASSES = frozenset(get_args(Expression))
+
+
 def children(expression: Expression) -> Iterator[Expression]:
     """Yield the direct subexpressions of `expression`."""
     if isinstance(expression, MessageQuantification | LeaderQuantification):
         yield expression.body
         return
-    for field in fields(expression):
-        value = getattr(expression, field.name)
+    for name in field_names(type(expression)) or ():
+        value = getattr(expression, name)
         for part in value if isinstance(value, tuple) else (value,):
-            if (
-                is_dataclass(part)
-                and isinstance(part, Expression)
-                and not (field.name == "variable" and isinstance(part, Local))
-            ):
+            if type(part) in _EXPRESSION_CLASSES and not (name == "variable" and isinstance(part, Local)):
                 yield part
 
 

@@ -285,6 +285,7 @@ class _ReceiverAnalysis:
         self.domains = domains
         self.variables = tuple(domains)
         self.kind = model.protocol.kind(kind)
+        self.restart_kinds = list_restart_kinds(model)
         self.first = Name(kind, 0)
         self.unchanged = {name: Placeholder(position) for position, name in enumerate((*self.variables, SELF))}
         handlers = [handler for handler in model.protocol.handlers if handler.kind == kind]
@@ -370,7 +371,7 @@ class _ReceiverAnalysis:
             self.effort.spend(len(all_arguments))
             for arguments in all_arguments:
                 yield from self._apply_effect(local, handling((*local, me.number, *arguments)))
-        for disk in list_restart_kinds(self.model):
+        for disk in self.restart_kinds:
             reset = tuple(
                 value if self.kind.variable(name).survives(disk) else self.kind.variable(name).initial
                 for name, value in zip(self.variables, local, strict=True)
@@ -388,16 +389,18 @@ class _ReceiverAnalysis:
             yield from product(*((old,) if new is None else new for old, new in zip(local, change, strict=True)))
 
     def _memoize_handlers(self, candidates: list[tuple[Handler, tuple[Parameter, ...]]]) -> Handling:
-        return MemoizedFunction(partial(self._handle, candidates))
+        start = len(self.unchanged)
+        bound = [
+            (handler, {item.identity: Placeholder(position) for position, item in enumerate(parameters, start)})
+            for handler, parameters in candidates
+        ]
+        return MemoizedFunction(partial(self._handle, bound))
 
-    def _handle(self, candidates: list[tuple[Handler, tuple[Parameter, ...]]], look: Look) -> _Effect:
+    def _handle(self, candidates: list[tuple[Handler, dict[int, Placeholder]]], look: Look) -> _Effect:
         effort = Budget(self.effort.left, self.effort.until)
         reacts, changes = False, set()
-        for handler, parameters in candidates:
+        for handler, arguments in candidates:
             effort.spend()
-            arguments = {
-                item.identity: Placeholder(position) for position, item in enumerate(parameters, len(self.unchanged))
-            }
             run = _AbstractRun(self, effort, look, self.unchanged, arguments, False)
             truth = True if handler.guard is None else evaluate_partially(handler.guard, run.scope())
             if truth is False:

@@ -35,6 +35,10 @@ class LazyMapping(Mapping[Key, Value]):
         value = self._values[key]
         return self._look(value.position) if isinstance(value, Placeholder) else value
 
+    def get(self, key: Key, default: Value = None) -> Value:
+        value = self._values.get(key, default)
+        return self._look(value.position) if isinstance(value, Placeholder) else value
+
     def __iter__(self) -> Iterator[Key]:
         return iter(self._values)
 
@@ -70,6 +74,8 @@ class MemoizedFunction(Generic[Result]):
         node = self._root
         for position, value in reads.items():
             node.position = position
-            node = node.following.setdefault(value, _Node())
+            if value not in node.following:
+                node.following[value] = _Node()
+            node = node.following[value]
         node.result = result
         return result
