@@ -109,9 +109,8 @@ def _split_offset(term: Term) -> tuple[Term, int]:
 
 
 def kinds_with_ballots(terms: Iterable[Term]) -> tuple[str, ...]:
-    """Return the process types whose ballots occur in `terms`."""
-    seen: set[Term] = set()
-    names = {part.name for term in terms for part in subterms(term, seen) if part.operator == "apply"}
+    """Return the process types whose ballots are among `terms`. Subterms are not searched."""
+    names = {term.name for term in terms if term.operator == "apply"}
     return tuple(sorted({n.partition("/")[2] for n in names if n.startswith((BALLOT, FIRST, OWNER))}))
 
 

@@ -300,10 +300,9 @@ def _render_goal_query(
     lines = [f"\n{format_comment(f'goal: {goal.name}: {goal.text}')}{BEGIN}\n"]
     lines += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in negated.constants]
     names = []
+    used_hypotheses = {name.removesuffix(end) for name in uses or () for end in (AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX)}
     for hypothesis in obligation.hypotheses:
-        if uses is not None and not any(
-            hypothesis.name + end in uses for end in ("", AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX)
-        ):
+        if uses is not None and hypothesis.name not in used_hypotheses:
             continue
         instantiations = _choose_instantiations(setting, obligation, hypothesis, negated.constants)
         if uses is not None and hypothesis.name + EVERYWHERE_SUFFIX in uses:
@@ -314,9 +313,8 @@ def _render_goal_query(
             formula = hypothesis.formula if terms is None else _instantiate(hypothesis.formula, tuple(terms))
             if terms is None:
                 names.append(hypothesis.name)
-                assertion: Text = BEFORE + hypothesis.name
-                named = ["!", assertion, ":named", CORE_NAME_PREFIX + name] if cores else assertion
-                lines.append(format_sexpr(["assert", named]) + "\n")
+                defined = apply(BEFORE + hypothesis.name, BOOL)
+                lines.append(printer.render_assertion(defined, CORE_NAME_PREFIX + name if cores else ""))
             elif formula is not TRUE:
                 lines.append(f"; {hypothesis.name}, instantiated for the processes and numbers of this goal\n")
                 lines.append(printer.render_assertion(formula, CORE_NAME_PREFIX + name if cores else ""))
@@ -435,7 +433,8 @@ class _Summary(NamedTuple):
 
 @lru_cache(maxsize=CACHED_FORMULAS)
 def _summarize(formula: Term) -> _Summary:
-    return _Summary(sum(1 for _ in subterms(formula)), largest_literal([formula]), kinds_with_ballots([formula]))
+    parts = list(subterms(formula))
+    return _Summary(len(parts), largest_literal(parts), kinds_with_ballots(parts))
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:

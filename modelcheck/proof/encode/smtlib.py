@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
-from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term, subterms
+from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
 from oneleader.modelcheck.semantics.evaluate import kind_of
@@ -371,10 +371,8 @@ def quorum_kinds(setting: Setting) -> tuple[str, ...]:
 
 
 def largest_literal(terms: Iterable[Term]) -> int:
-    """Return the largest numeric literal in `terms`, ignoring those of the sort `INTEGER`."""
-    seen: set[Term] = set()
-    parts = (p for term in terms for p in subterms(term, seen) if p.operator == "number" and p.sort != INTEGER)
-    return max((part.value for part in parts), default=0)
+    """Return the largest numeric literal among `terms`, ignoring their subterms and the sort `INTEGER`."""
+    return max((term.value for term in terms if term.operator == "number" and term.sort != INTEGER), default=0)
 
 
 def _join_operands(operator: str, operands: list[Text], *, empty: str) -> Text:

@@ -124,6 +124,7 @@ class RecoveryObligation:
             formula = self._encode_claim(self.claim, self.rounds.before)
             if any(part.name == "led" or part.name.startswith("sent/") for part in subterms(formula)):
                 raise UnprovableError("a goal that mentions messages or earlier leaders")
+        self._successes: dict[tuple[Schedule, Term], Term] = {}
         self._facts = list(self._encode_facts(setting, invariant))
 
     def write(self, strategy: Strategy, values: Sequence[Term] = ()) -> str:
@@ -205,6 +206,13 @@ class RecoveryObligation:
 
     def _succeeds(self, schedule: Schedule, coordinator: Term) -> Term:
         """Return the condition that the goal holds after some prefix of a schedule."""
+        if self.side is None:  # Each encoding has its own bound variables, which determine the text of the query.
+            return self._encode_success(schedule, coordinator)
+        if (schedule, coordinator) not in self._successes:
+            self._successes[schedule, coordinator] = self._encode_success(schedule, coordinator)
+        return self._successes[schedule, coordinator]
+
+    def _encode_success(self, schedule: Schedule, coordinator: Term) -> Term:
         views = [self.rounds.run(schedule[:length], coordinator) for length in range(len(schedule) + 1)]
         if self.claim is not None:
             goals = [self._encode_claim(self.claim, view) for view in views]

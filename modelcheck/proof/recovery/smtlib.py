@@ -30,8 +30,8 @@ def write_query(setting: Setting, title: str, formulas: Sequence[Term], values: 
     names: dict[Term, str] = {}
     for term in _sort_topologically((*formulas, *values)):
         sort = _write_sort(term.sort)
-        if sort not in (BOOL, "Int"):
-            sorts.setdefault(sort, f"(declare-sort {sort} 0)")
+        if sort not in (BOOL, "Int") and sort not in sorts:
+            sorts[sort] = f"(declare-sort {sort} 0)"
         arguments = [names[argument] for argument in term.arguments]
         if term.operator == "apply" and not _is_quorum(setting, term):
             parameters = " ".join(_write_sort(argument.sort) for argument in term.arguments)
@@ -74,12 +74,15 @@ def _write_term(setting: Setting, term: Term, arguments: list[str]) -> str:
 def _sort_topologically(roots: Sequence[Term]) -> Iterator[Term]:
     """Yield each subterm once, after its arguments."""
     seen: set[Term] = set()
-    stack = [(root, False) for root in reversed(roots)]
+    stack: list[tuple[Term | None, Iterator[Term]]] = [(None, iter(roots))]
     while stack:
-        term, is_expanded = stack.pop()
-        if is_expanded:
-            yield term
-        elif term not in seen:
-            seen.add(term)
-            stack.append((term, True))
-            stack.extend((argument, False) for argument in reversed(term.arguments))
+        term, arguments = stack[-1]
+        for argument in arguments:
+            if argument not in seen:
+                seen.add(argument)
+                stack.append((argument, iter(argument.arguments)))
+                break
+        else:
+            stack.pop()
+            if term is not None:
+                yield term
