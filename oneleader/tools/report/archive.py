@@ -13,8 +13,8 @@ import tarfile
 from pathlib import Path
 
 ENDING = ".tar.xz"
-XZ_PRESET = 3
-"""Higher presets take several times as long, and shrink a report by about 3%."""
+XZ_PRESET = 1
+"""Preset 3 takes twice as long, and shrinks a report by only 2%."""
 MOST_BYTES, MOST_FILES = 2**28, 100_000
 """The limits on the uncompressed size and on the number of files in an archive."""
 PLAIN = re.compile(r"[A-Za-z0-9_.][A-Za-z0-9_. -]*")
