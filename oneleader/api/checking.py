@@ -295,8 +295,9 @@ def _watch_search(progress: Progress) -> Watch:
         if search.about:
             how_far = f"{search.about}: {states:,} states"
         else:
-            rate = f"{(states - start[2]) / (now - start[1]):,.0f}" if now > start[1] else "?"
-            how_far = f"{states:,} states, frontier {search.frontier:,}, depth {search.depth}, {rate} states/s"
+            how_far = f"{states:,} states, frontier {search.frontier:,}, depth {search.depth}"
+            if now > start[1]:  # A rate needs two samples.
+                how_far += f", {(states - start[2]) / (now - start[1]):,.0f} states/s"
         progress(f"{describe_sizes(model)}: {how_far}, {search.bytes / 2**20:,.0f} MiB")
 
     return watch
