@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
@@ -73,8 +73,13 @@ class Column:
     faults: str
 
 
-def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str] = ()) -> list[str]:
-    """Return the summary of the verdicts for one spec. `beyond` describes what `--for` found."""
+def summarize(
+    verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str] = (), printed_remarks: Collection[str] = ()
+) -> list[str]:
+    """Return the summary of the verdicts for one spec.
+
+    `beyond` describes what `--for` found. The user has already seen `printed_remarks`, so they are not repeated.
+    """
     protocol = verdicts[0].protocol
     columns = _group_by_column(verdicts)
     explorations = [exploration for verdict in verdicts for exploration in verdict.explorations]
@@ -91,7 +96,7 @@ def summarize(verdicts: Sequence[Verdict], answer: Answer, beyond: Sequence[str]
         *format_section("Caveats", _list_caveats(explorations)),
         *format_section("Not covered", _list_gaps(verdicts, explorations)),
         *format_section("Larger bounds", beyond),
-        *format_section("Notes", _list_notes(columns, answer)),
+        *format_section("Notes", (note for note in _list_notes(columns, answer) if note not in printed_remarks)),
         *format_section("Not reached", (line for verdict in verdicts for line in describe_coverage_gaps(verdict))),
         *(line for model, result in blocked for line in format_blocked_run(model, result)),
         *format_section("Next step", _list_next_steps(verdicts, blocked) if answer is not Answer.HOLDS else ()),

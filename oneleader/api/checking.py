@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
@@ -90,10 +90,10 @@ class CheckResult(Result):
         chart = self.counterexample.to_text() + "\n" if self.counterexample else ""
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
-    def summarize(self) -> list[str]:
-        """Return the lines of the report without the chart."""
+    def summarize(self, printed_remarks: Collection[str] = ()) -> list[str]:
+        """Return the lines of the report without the chart, and without the remarks that were already printed."""
         beyond = [line.strip() for line in format_raised_bounds(self.beyond)] if self.beyond is not None else []
-        return summarize(self.verdicts, self._worst, beyond)
+        return summarize(self.verdicts, self._worst, beyond, printed_remarks)
 
     @property
     def _worst(self) -> Answer:

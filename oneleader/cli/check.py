@@ -78,7 +78,8 @@ def _run(request: CheckOptions, deadline: float | None, emit: Emit) -> None:
         )  # fail before the search rather than after it
     protocol = read(request.spec)
     plan = _build_plan(protocol, request, deadline)
-    remark = make_remark_printer()
+    printed_remarks: set[str] = set()
+    remark = make_remark_printer(printed_remarks)
     if request.memory is not None and not request.memory[-1].isalpha() and plan.options.limits.memory_bytes < 2**20:
         remark(f"--memory: a number without a unit means bytes; did you mean {request.memory}M?")
     with (
@@ -95,7 +96,7 @@ def _run(request: CheckOptions, deadline: float | None, emit: Emit) -> None:
             _report(request, options, remark, result.beyond.violated)
         # A counterexample in another format is for programs, so nothing else is printed with it.
         if not request.as_json and (request.format == CHART or not result.counterexample):
-            print_verdict(result.summarize())
+            print_verdict(result.summarize(printed_remarks))
         emit(result)
         if result.counterexample and request.trace is not None:
             save_trace(result.counterexample.trace, request.trace, request.spec)

@@ -208,9 +208,12 @@ def write_bytes(path: Path, content: bytes) -> None:
         fail(f"{path}: {error.strerror or error}")
 
 
-def make_remark_printer() -> Callable[[str], None]:
-    """Return a function that prints each distinct remark once, immediately, because a search may take long."""
-    printed: set[str] = set()
+def make_remark_printer(printed: set[str] | None = None) -> Callable[[str], None]:
+    """Return a function that prints each distinct remark once, immediately, because a search may take long.
+
+    The function adds each remark to `printed`.
+    """
+    printed = set() if printed is None else printed
 
     def print_once(remark: str) -> None:
         if remark not in printed:

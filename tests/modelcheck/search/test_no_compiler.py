@@ -98,3 +98,12 @@ def test_limits_and_compiler_hint_are_announced_before_search():
 def test_explicit_engine_or_time_limit_lifts_the_limits(options):
     verdict = run(options)
     assert (verdict.answer, len(verdict.explorations)) == (Answer.HOLDS, 4)
+
+
+def test_missing_compiler_warning_is_printed_once(tmp_path):
+    spec = tmp_path / "flags.elect"
+    spec.write_text(SPEC.format(most=6), encoding="utf-8")
+    warning = "using the slower Python engine"
+    result = run_cli("check", spec)
+    assert (result.stderr.count(warning), result.stdout.count(warning)) == (1, 0)
+    assert warning in api.check(api.load(spec)).to_text()
