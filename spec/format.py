@@ -14,11 +14,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import groupby, pairwise
 from typing import assert_never
 
 from oneleader.spec import syntax, unparse
+from oneleader.spec.immutable import immutable
 from oneleader.spec.parser import normalize_text, parse
 from oneleader.spec.pretty import INDENT_COLUMNS, Document, Line, Note, lay_out, token_count
 from oneleader.spec.source import Source
@@ -53,7 +54,7 @@ def format_declaration(item: syntax.Item) -> str:
     )
 
 
-@dataclass(frozen=True)
+@immutable
 class _Entry:
     """A construct that starts on its own line: a statement, a header, a member, a row or a declaration.
 
@@ -68,7 +69,7 @@ class _Entry:
     arm: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class _Piece:
     """A formatted entry or a full-line comment, with the range of source lines that it came from.
 

@@ -9,18 +9,18 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple
 
 from rich.text import Text
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.tokens import BUILT_IN_WORDS, EXPRESSION_WORDS, STATEMENT_WORDS
 
 NAME = "[A-Za-z_][A-Za-z0-9_]*"
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Rule:
     """A highlighting rule, whose `pattern` must mean the same in Python and in editors' regex engines.
 

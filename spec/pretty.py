@@ -10,20 +10,21 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.tokens import list_code_tokens, scan
 
 LINE_COLUMNS = 100
 INDENT_COLUMNS = 4
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Break:
     """A possible line break. `flat` is the text to use, a space or nothing, if the line is not broken."""
 
     flat: str = " "
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Indent:
     inner: Document
 
@@ -36,7 +37,7 @@ class Group:
 Document = str | Break | Indent | Group | tuple["Document", ...]
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Note:
     """A comment. `alone` is true if it has its own line."""
 
@@ -44,7 +45,7 @@ class Note:
     alone: bool
 
 
-@dataclass(frozen=True, slots=True)
+@immutable
 class Line:
     """A line of output.
 

@@ -7,13 +7,14 @@ removed ones are dropped. Messages are also matched by name, and a node ignores 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple
 
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.identity import identity, type_form
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Broadcast, Protocol, Send
@@ -25,7 +26,7 @@ Place = tuple[str, str]
 """A process type and the name of one of its variables."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Initializer:
     """An initializer for a durable variable that only one spec has, computed from the other spec's durable state."""
 
@@ -34,7 +35,7 @@ class Initializer:
     value: syntax.Expression
 
 
-@dataclass(frozen=True)
+@immutable
 class SpecChange:
     """The differences between an old spec and the new one that replaces it.
 

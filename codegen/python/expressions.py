@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.codegen.python.names import allocate_name, attribute_name
 from oneleader.codegen.python.values import format_literal
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Apply,
     Arithmetic,
@@ -45,7 +46,7 @@ COMPARISONS = {Comparison.EQUAL: "==", Comparison.DIFFERENT: "!="}
 SETS = {"+": ("|", UNION), "-": ("-", SUM), "&": ("&", INTERSECTION)}
 
 
-@dataclass(frozen=True)
+@immutable
 class Names:
     """The Python names in scope for an expression.
 

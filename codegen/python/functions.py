@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
 from oneleader.codegen.python.expressions import Names, translate_expression, translate_negation
 from oneleader.codegen.python.names import OWN, PARAMETERS, allocate_name, class_name
 from oneleader.codegen.python.quoting import INDENT, format_docstring
 from oneleader.codegen.python.statements import Emission, translate_block
 from oneleader.codegen.python.values import format_annotation
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Definition,
     Event,
@@ -29,7 +29,7 @@ EventKey = tuple[type[Event], str]
 """Identifies an event by its class and name, regardless of how a handler names its parameters."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Function:
     """A generated function, with annotated parameters, a return type, and an indented docstring and body."""
 
@@ -40,7 +40,7 @@ class Function:
     lines: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class FunctionNames:
     """The names of the functions in a generated module."""
 
@@ -116,7 +116,7 @@ def event_parameters(event: Event) -> tuple[Local, ...]:
             return ()
 
 
-@dataclass(frozen=True)
+@immutable
 class Writer:
     """Generates the functions of one module. `names` is the scope that they all share."""
 

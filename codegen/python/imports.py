@@ -6,16 +6,16 @@ import ast
 import re
 import sys
 from collections.abc import Collection, Iterable, Iterator
-from dataclasses import dataclass
 from itertools import groupby
 
 from oneleader.codegen.python.layout import INDENT_COLUMNS, LINE_COLUMNS
+from oneleader.spec.immutable import immutable
 
 FUTURE, STANDARD, OTHERS, OWN, RELATIVE = range(5)
 """The import sections, in order."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Import:
     """A statement `from module import names`, or `import module` if `names` is empty."""
 

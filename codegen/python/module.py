@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from typing import TypedDict
 
 from oneleader.codegen.python.expressions import OR, Names, UnsupportedConstructError, translate_expression
@@ -36,6 +35,7 @@ from oneleader.codegen.templates import create_environment, format_stacked
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.identity import spec_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.protocol import (
     Apply,
@@ -58,7 +58,7 @@ from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetTyp
 TEMPLATES = create_environment("oneleader.codegen.python")
 
 
-@dataclass(frozen=True)
+@immutable
 class Module:
     """The name and contents of a generated file."""
 

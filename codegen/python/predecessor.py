@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.codegen.python.expressions import Names, UnsupportedConstructError, translate_expression
 from oneleader.codegen.python.module import TEMPLATES, Module, find_given_constant
@@ -13,6 +12,7 @@ from oneleader.codegen.python.template_values import Variable
 from oneleader.codegen.python.values import add_range_check, format_annotation, format_literal
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.identity import spec_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Apply, Expression, ProcessKind
 from oneleader.spec.source import Source
@@ -23,7 +23,7 @@ from oneleader.spec.upgrade import SpecChange, is_founded_anew, map_durable_part
 FILE = "predecessor.py"
 
 
-@dataclass(frozen=True)
+@immutable
 class StateMigration:
     """The durable state of a process under the old spec, and its migration to the new one."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.codegen.python.expressions import (
     UNION,
@@ -15,6 +14,7 @@ from oneleader.codegen.python.expressions import (
 from oneleader.codegen.python.names import attribute_name, class_name
 from oneleader.codegen.python.quoting import INDENT
 from oneleader.codegen.python.values import add_range_check
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Assert,
     Assign,
@@ -40,7 +40,7 @@ from oneleader.spec.show import show
 from oneleader.spec.types import MapType, OptionType, Type
 
 
-@dataclass(frozen=True)
+@immutable
 class Emission:
     """The context for translating the statements of one process type. `called` maps procedures to Python names."""
 

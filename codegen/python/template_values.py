@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
 from oneleader.codegen.python.functions import Function
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class Variable:
     """A field of a class, with its type and its optional initial value."""
 
@@ -19,7 +19,7 @@ class Variable:
     is_given: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class MessageClass:
     """The class for a message. `declared` is its declaration in the spec, which is on line `line`."""
 
@@ -32,7 +32,7 @@ class MessageClass:
     fields: tuple[Variable, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class MessagesModule:
     """The variables of the template for the messages module."""
 
@@ -48,7 +48,7 @@ class MessagesModule:
     """Maps each message of the spec to its class name."""
 
 
-@dataclass(frozen=True)
+@immutable
 class EntryPoint:
     """The entry point for an input or action. `calls` tries the handlers until one accepts the event."""
 
@@ -58,7 +58,7 @@ class EntryPoint:
     about: str
 
 
-@dataclass(frozen=True)
+@immutable
 class LeaderCondition:
     """The condition under which a process leads, its fencing token, and how its leadership is confirmed."""
 
@@ -69,7 +69,7 @@ class LeaderCondition:
     confirmation: Confirmation | None
 
 
-@dataclass(frozen=True)
+@immutable
 class Confirmation:
     """Leadership is confirmed if a set that satisfies `quorum` replies with `message` within the timer `within`."""
 
@@ -80,7 +80,7 @@ class Confirmation:
     """Whether the quorum depends on the leader's state."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Tables:
     """The entries of `PROCESS` for each message, variable, timer, input and action."""
 
@@ -93,7 +93,7 @@ class Tables:
     actions: Mapping[str, str]
 
 
-@dataclass(frozen=True)
+@immutable
 class KindModule:
     """The variables of the template for a process type's module."""
 

@@ -7,7 +7,7 @@ Neither is observable, so pairs of states that differ only in them are merged.
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 from oneleader.modelcheck.analysis.budget import BudgetExceededError
@@ -16,9 +16,10 @@ from oneleader.modelcheck.analysis.dead_variables import DeadVariable, find_alwa
 from oneleader.modelcheck.analysis.reductions import rekey_dead_messages
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState, State
 from oneleader.modelcheck.semantics.reference import process_at_first, process_state
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class DeadStateAnalysis:
     """The dead-state analysis of one model.
 

@@ -8,7 +8,7 @@ symmetry work on pairs of states.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -16,6 +16,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, StatePair
 from oneleader.modelcheck.semantics.model import Model, ProcessState, State
 from oneleader.spec.clocks import transform_tree
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
@@ -38,7 +39,7 @@ from oneleader.spec.protocol import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class ProductProtocol:
     """The product of two protocols.
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -26,6 +26,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Ste
 from oneleader.modelcheck.semantics.properties import iter_leaders
 from oneleader.modelcheck.semantics.reference import advance_clocks, is_paused, iter_candidate_steps, take_initial_step
 from oneleader.spec.clock_limits import NOT_ARMED
+from oneleader.spec.immutable import immutable
 
 Variable = tuple[str, str]
 """A process type and the name of one of its variables."""
@@ -38,7 +39,7 @@ class StatePair(NamedTuple):
     other: State
 
 
-@dataclass(frozen=True)
+@immutable
 class InclusionProblem:
     """A trace inclusion problem: whether `other` can match every run of `mine`.
 

@@ -25,6 +25,7 @@ from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Ste
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors, process_state
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.fairness import Fairness, Strength
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Bound
 
 MAX_CYCLE_STEPS = 20_000
@@ -44,7 +45,7 @@ class _CyclePosition:
     """The timeouts that are due but must wait for messages."""
 
 
-@dataclass(frozen=True)
+@immutable
 class CycleChecker:
     """Checks that a cycle can repeat forever and is fair.
 

@@ -26,6 +26,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.native.components import find_strong_components
+from oneleader.spec.immutable import immutable
 
 BEYOND = 2**32 - 1
 """The target of a step that exceeds a bound."""
@@ -194,7 +195,7 @@ def _build_adjacency(count: int, origin: Numbers, target: Numbers) -> tuple[NDAr
     return first, target[order]
 
 
-@dataclass(frozen=True)
+@immutable
 class Subgraph:
     """The adjacency lists of a subgraph, for finding shortest paths."""
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from oneleader.modelcheck.liveness.fair_scc import (
@@ -18,9 +16,10 @@ from oneleader.modelcheck.liveness.fair_scc import (
 )
 from oneleader.modelcheck.liveness.lassos import Lasso
 from oneleader.modelcheck.liveness.timelock import find_timelocked_states
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class GraphSearchResult:
     """The result of searching one graph for a counterexample to `leads_to`.
 

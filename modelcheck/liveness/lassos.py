@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs
@@ -23,10 +23,11 @@ from oneleader.modelcheck.semantics.renaming import (
     permute_state,
     permute_successor,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Bound
 
 
-@dataclass(frozen=True)
+@immutable
 class Lasso:
     """A path of state indices, and the cycle at its end as pairs of action and target state.
 
@@ -37,7 +38,7 @@ class Lasso:
     walk: tuple[tuple[int, int], ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class Run:
     """A run of the prepared model `whole`, in which faults stop after `begun` steps.
 
@@ -50,7 +51,7 @@ class Run:
     begun: int
 
 
-@dataclass(frozen=True)
+@immutable
 class RunBuilder:
     """Reconstructs runs of the reference semantics from packed states.
 

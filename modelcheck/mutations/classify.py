@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from itertools import chain, tee
 from typing import TypeVar, assert_never
@@ -25,6 +25,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
 
 COVERAGE = "coverage"
@@ -37,7 +38,7 @@ NO_TIME = "the time limit was reached"
 SPEC, CHANGED = "the spec", "the mutant"
 
 
-@dataclass(frozen=True)
+@immutable
 class KilledMutant:
     """The mutant is killed.
 
@@ -54,7 +55,7 @@ class KilledMutant:
     why: str
 
 
-@dataclass(frozen=True)
+@immutable
 class SurvivingMutant:
     """The mutant survives, although it is observably different from the spec.
 
@@ -68,7 +69,7 @@ class SurvivingMutant:
     trace: Trace | None
 
 
-@dataclass(frozen=True)
+@immutable
 class EquivalentMutant:
     """The mutant is observably equivalent to the spec at the sizes `within`.
 
@@ -79,7 +80,7 @@ class EquivalentMutant:
     reached: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class UnclassifiedMutant:
     """The mutant could not be classified, usually because a limit was reached."""
 
@@ -89,7 +90,7 @@ class UnclassifiedMutant:
 Fate = KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant
 
 
-@dataclass(frozen=True)
+@immutable
 class MutantResult:
     """A mutant, its classification, and the names of the checks that were run on it."""
 
@@ -106,7 +107,7 @@ class Stage(Enum):
     NOTICED = "whether a property notices it here, where none did before"
 
 
-@dataclass(frozen=True)
+@immutable
 class Classifier:
     """Classifies the mutants of one spec with one check.
 

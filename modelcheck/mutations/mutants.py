@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.mutations.operators import Edit, MutationOperator, SourceText, iter_edits
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.parser import normalize_text, parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, check_file
 
 
-@dataclass(frozen=True)
+@immutable
 class Mutation:
     """A spec with one small change.
 

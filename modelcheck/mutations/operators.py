@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
 from enum import Enum
 from functools import cached_property
 from itertools import accumulate
 from typing import assert_never
 
 from oneleader.spec import syntax
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.source import Span
 
@@ -35,7 +35,7 @@ class MutationOperator(Enum):
     TIME = "a timer runs for another time"
 
 
-@dataclass(frozen=True)
+@immutable
 class Edit:
     """An edit that replaces the text from `start` to `end` with `instead`. `says` describes it."""
 
@@ -46,7 +46,7 @@ class Edit:
     says: str
 
 
-@dataclass(frozen=True)
+@immutable
 class SourceText:
     """Source text with conversions between syntax tree spans and character offsets."""
 
@@ -120,7 +120,7 @@ NEIGHBOURS = {">": ">=", ">=": ">", "<": "<=", "<=": "<"}
 """The off-by-one replacement for each comparison operator."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _EditFinder:
     written: SourceText
     file: syntax.File

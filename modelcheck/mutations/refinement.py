@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 REFINES = "refines"
@@ -11,7 +10,7 @@ SECONDS = 60.0
 """The time limit for each solver query."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Core:
     """The abstract spec, and the number of processes of each type at which refinement is checked."""
 

@@ -35,6 +35,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
 
 MEMORY, TIMES = 2**27, 4
@@ -47,7 +48,7 @@ ProgressCallback = Callable[[MutantResult, int, int], None]
 """A progress callback. It receives each result, the number of mutants that this check has tested, and their total."""
 
 
-@dataclass(frozen=True)
+@immutable
 class CandidateCheck:
     """A check that was considered for the mutants.
 
@@ -60,7 +61,7 @@ class CandidateCheck:
     why_not: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class Survey:
     """The results of mutation testing, in the order in which the mutants were generated.
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
 ANY = "any"
@@ -40,7 +41,7 @@ def expand_size(protocol: Protocol, size: int | None) -> tuple[int | None, ...]:
     return tuple(1 if kind.name in single else size for kind in protocol.kinds)
 
 
-@dataclass(frozen=True)
+@immutable
 class Assumptions:
     """The assumed environment: the network, and all faults except those of the kinds in `without`."""
 

@@ -21,11 +21,12 @@ from oneleader.modelcheck.proof.solvers import (
     z3_answers,
 )
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
+from oneleader.spec.immutable import immutable
 
 NOT_COVERED = "not covered"
 
 
-@dataclass(frozen=True)
+@immutable
 class ObligationFile:
     """An obligation as an SMT-LIB script. `goals` names its queries, in order."""
 
@@ -35,7 +36,7 @@ class ObligationFile:
     goals: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class ObligationResult:
     """The solver's answer for each goal of an obligation. `unsat` means that the goal is proved."""
 

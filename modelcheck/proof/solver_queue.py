@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable
 from concurrent.futures import Executor, Future
-from dataclasses import dataclass
 
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
@@ -17,9 +16,10 @@ from oneleader.modelcheck.proof.solvers import (
     z3_answers,
     z3_version,
 )
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class SolverQueue:
     """Submits queries to Z3 in a thread pool or on the cluster, with a time limit. Definite answers are cached."""
 

@@ -35,10 +35,11 @@ from oneleader.modelcheck.trace_validation.trace_file import (
     parse_packet,
 )
 from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class Location:
     """A line of a file."""
 
@@ -107,7 +108,7 @@ class Progress:
         return Location(self.history.file, self.current.line_of(self.at))
 
 
-@dataclass(frozen=True)
+@immutable
 class Receipt:
     """The receipt of a message that no recorded step sends."""
 

@@ -17,6 +17,7 @@ import msgspec
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.identity import spec_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import TextDecodeError, decode_text
@@ -128,7 +129,7 @@ class Run:
         return None if first is None else first + sum(len(line.sent) for line in self.steps)
 
 
-@dataclass(frozen=True)
+@immutable
 class History:
     """All recorded runs of one process."""
 

@@ -19,9 +19,10 @@ from oneleader.modelcheck.translation_validation.values import (
     set_of,
     to_optional,
 )
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class SymbolicSend:
     """A message that is sent to the processes `to` under the path condition `path`."""
 

@@ -37,11 +37,12 @@ from oneleader.modelcheck.translation_validation.values import (
     as_python,
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Event, Message, OnAction, OnInput, OnStart, OnTimeout, Protocol
 from oneleader.spec.types import OptionType, ProcessType, SetType, Type
 
 
-@dataclass(frozen=True)
+@immutable
 class Case:
     """An event and its proof obligation."""
 

@@ -58,10 +58,11 @@ from oneleader.modelcheck.translation_validation.values import (
     select_value,
     set_of,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import Type
 
 
-@dataclass(frozen=True)
+@immutable
 class Module:
     """A generated module at one model size, with the spec's types for its variables and message parameters."""
 

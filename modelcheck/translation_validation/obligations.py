@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_leadership
 from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, SendEffect
@@ -49,11 +48,12 @@ from oneleader.modelcheck.translation_validation.values import (
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
 from oneleader.spec.founders import kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type
 
 
-@dataclass(frozen=True)
+@immutable
 class PreState:
     """An arbitrary pre-state of a process, as represented for the spec (`begun`) and for Python (`state`)."""
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.expressions import encode_condition
 from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, SendEffect, begin_handler, execute
 from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, choice, conjunction, disjunction, negation
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.values import Symbolic, merge_values
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Event,
     For,
@@ -27,7 +28,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.types import NAT
 
 
-@dataclass(frozen=True)
+@immutable
 class SymbolicResult:
     """The symbolic result of one of the spec's steps."""
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import Final
 from warnings import catch_warnings, simplefilter
+
+from oneleader.spec.immutable import immutable
 
 
 class UnsupportedSourceError(Exception):
@@ -18,7 +19,7 @@ class UnsupportedSourceError(Exception):
         super().__init__(f"line {line}: {reason}" if line else reason)
 
 
-@dataclass(frozen=True)
+@immutable
 class Source:
     """A parsed module. `imported` maps each imported name to its origin."""
 

@@ -9,7 +9,7 @@ The validator shares no code with the generator. It trusts Python and `runtime.s
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.logic import TRUE
 from oneleader.modelcheck.proof.encode.obligations import render_obligation
@@ -19,6 +19,7 @@ from oneleader.modelcheck.translation_validation.events import Case, iter_cases
 from oneleader.modelcheck.translation_validation.package import MESSAGES, check_package
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError, parse_module
 from oneleader.modelcheck.translation_validation.wiring import Names, check_messages_module, check_process_module
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import ProcessKind, Protocol
 
 SIZES = (1, 2, 3, 4, 5)
@@ -28,7 +29,7 @@ Ask = Callable[[str, float], list[tuple[str, tuple[str, ...]]]]
 """A solver, which takes an SMT-LIB script and a time limit in seconds, and answers each query in the script."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Difference:
     """A way in which generated code differs from the spec, or could not be proved equivalent to it."""
 

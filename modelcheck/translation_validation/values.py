@@ -35,22 +35,23 @@ from oneleader.modelcheck.proof.encode.values import (
     from_constant,
 )
 from oneleader.modelcheck.translation_validation.source import UnsupportedSourceError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import EnumType, MapType, OptionType, ProcessType, SetType, Type
 
 
-@dataclass(frozen=True)
+@immutable
 class NoneValue:
     """`None`."""
 
 
-@dataclass(frozen=True)
+@immutable
 class StringValue:
     """A string: an enumeration value, or the name of a process type or a timer."""
 
     text: str
 
 
-@dataclass(frozen=True)
+@immutable
 class TimerSet:
     """A set of timers."""
 
@@ -62,7 +63,7 @@ class OptionalProcess(Members):
     """An optional process, which is a number or `None`. Any other `Members` value is a `frozenset`."""
 
 
-@dataclass(frozen=True)
+@immutable
 class SequenceValue:
     """A tuple, or a set literal that was not converted to a `frozenset`."""
 
@@ -70,7 +71,7 @@ class SequenceValue:
     is_set: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class ConditionalValue:
     """A conditional choice between two values whose type cannot be inferred from the values alone."""
 
@@ -79,7 +80,7 @@ class ConditionalValue:
     no: Value
 
 
-@dataclass(frozen=True)
+@immutable
 class MessageValue:
     """A message."""
 
@@ -87,19 +88,19 @@ class MessageValue:
     given: Mapping[str, Value]
 
 
-@dataclass(frozen=True)
+@immutable
 class AllProcesses:
     """The `everyone` argument, which maps each process type to its processes."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ProcessCount:
     """The number of processes of a type: `len(everyone[kind])`."""
 
     kind: str
 
 
-@dataclass(frozen=True)
+@immutable
 class ProcessOffset:
     """A process number plus a constant offset."""
 
@@ -107,7 +108,7 @@ class ProcessOffset:
     by: int
 
 
-@dataclass(frozen=True)
+@immutable
 class UniformMap:
     """A map that has the same value for every key."""
 
@@ -123,7 +124,7 @@ class ObjectValue:
     attributes: dict[str, Value]
 
 
-@dataclass(frozen=True)
+@immutable
 class OptionalObject:
     """An object if `when` holds, and `None` otherwise."""
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.modelcheck.translation_validation.source import Source, fields_of
 from oneleader.spec.identity import spec_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
@@ -26,7 +26,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Names:
     """The mapping between the spec's names and the Python names for one process type."""
 

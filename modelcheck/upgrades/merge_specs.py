@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.spec import syntax, unparse
 from oneleader.spec.clocks import transform_tree
 from oneleader.spec.format import format_declaration
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.parser import parse
 from oneleader.spec.pretty import lay_out
@@ -22,7 +23,7 @@ Item = syntax.Item
 QUORUM = "quorum"
 
 
-@dataclass(frozen=True)
+@immutable
 class Sides:
     """The declarations of both specs, renamed so that they can appear in one spec."""
 

@@ -25,6 +25,7 @@ from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.format import format_declaration, format_source
 from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.overrides import check_from
@@ -65,7 +66,7 @@ class World:
     """
 
 
-@dataclass(frozen=True)
+@immutable
 class MixedCluster:
     """A mixed cluster as one `protocol`, in which the variable `names.runs` says which spec a process runs."""
 

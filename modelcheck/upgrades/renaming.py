@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from oneleader.spec import syntax
 from oneleader.spec.fields import field_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
 
@@ -46,7 +47,7 @@ def _collect_names(words: Iterable[Word | syntax.Parameter]) -> frozenset[str]:
     return frozenset(element.text if isinstance(element, Word) else element.name.text for element in words)
 
 
-@dataclass(frozen=True)
+@immutable
 class _Renamer:
     by: Renaming
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from enum import Enum
 from typing import assert_never
 
 from oneleader.modelcheck.upgrades.merge_specs import Sides
 from oneleader.spec import syntax
 from oneleader.spec.format import format_declaration
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
 
@@ -32,7 +32,7 @@ class UpgradeMode(Enum):
     STOPPED = "stopped"
 
 
-@dataclass(frozen=True)
+@immutable
 class Names:
     """The names of the variables, values and declarations that the mixed cluster adds."""
 
@@ -46,7 +46,7 @@ class Names:
     """The variable that holds the processes known to have stopped."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ExclusiveVariables:
     """The durable variables of one process type that only one spec has, with their values as spec text.
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
@@ -56,6 +56,7 @@ from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_ini
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, Bound, OnAction, OnInput, OnTimeout
 
 INDUCTION_SECONDS = 20.0
@@ -75,7 +76,7 @@ class BmcStatus(Enum):
     INTERRUPTED = "interrupted"
 
 
-@dataclass(frozen=True)
+@immutable
 class Outcome:
     """The result of a search.
 
@@ -95,7 +96,7 @@ class Outcome:
     reason: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class Limits:
     depth: int = 10
     seconds: float | None = None

@@ -32,6 +32,7 @@ from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.semantics.model import Name, StepKind
+from oneleader.spec.immutable import immutable
 
 PARTICIPANT_CONSTANTS = ("actor", "sender", "receiver")
 """The constants of a unit that a choice fixes."""
@@ -135,7 +136,7 @@ def _iter_sends(
 # Templates -----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class Template:
     """Declarations and assertions with a placeholder for the step number.
 
@@ -334,7 +335,7 @@ def _was_in_flight_before(option: Choice) -> Term:
     return apply(sent.name, BOOL, *arguments)
 
 
-@dataclass(frozen=True)
+@immutable
 class StateTemplate:
     """The templates for each state: the current leaders, and which claims hold (`holds/NAME@b`)."""
 

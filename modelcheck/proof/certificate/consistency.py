@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import is_left_over
@@ -21,6 +21,7 @@ from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fields import with_parts
+from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Local, PropertyKind, Protocol
@@ -64,7 +65,7 @@ def verify_report(folder: Path, claimed: CertificateContents) -> Iterator[str]:
         yield "report.md cannot be compared with the manifest"
 
 
-@dataclass(frozen=True)
+@immutable
 class Specs:
     """The original spec, and the `whole` spec with the invariant.
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -24,6 +23,7 @@ from oneleader.modelcheck.proof.scope import (
     make_proof_setting,
 )
 from oneleader.modelcheck.proof.statements import format_fault_kinds
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
@@ -123,7 +123,7 @@ class Manifest(_Part, frozen=True):
         return self.version == legacy_v2.VERSION
 
 
-@dataclass(frozen=True)
+@immutable
 class ClaimGroup:
     """The claims about the properties that exclude the same faults."""
 
@@ -146,7 +146,7 @@ class ClaimGroup:
         )
 
 
-@dataclass(frozen=True)
+@immutable
 class CertificateContents:
     """A parsed manifest. The first group covers the properties under all faults. `text` is the raw JSON object."""
 

@@ -12,7 +12,7 @@ proof of an obligation that is now encoded differently is skipped.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import has_user_files
@@ -34,10 +34,11 @@ from oneleader.modelcheck.proof.solvers import cvc5_version
 from oneleader.modelcheck.proof.statements import extract_claim_names
 from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class Claim:
     """The properties, sizes and timing assumptions that a certificate claims for one set of excluded faults."""
 
@@ -47,7 +48,7 @@ class Claim:
     time: tuple[str, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class RecheckCounts:
     """How much was verified. The times are wall-clock seconds."""
 
@@ -58,7 +59,7 @@ class RecheckCounts:
     refutation_seconds: float
 
 
-@dataclass(frozen=True)
+@immutable
 class CertificateVerdict:
     """The result of verifying a certificate.
 

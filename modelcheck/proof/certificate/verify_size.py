@@ -10,7 +10,7 @@ import hashlib
 import re
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import repeat
 from pathlib import Path
 from typing import NamedTuple
@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY
 from oneleader.modelcheck.proof.size_problem import ObligationFile, render_obligation_files
 from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_proofs, cvc5_version
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
@@ -42,7 +43,7 @@ Answers = list[tuple[str, bytes]]
 """The solver's answer for each goal of an obligation, with a proof if one was requested."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Cvc5Options:
     """The options for cvc5: the time limit per goal, the number of processes, and a directory for its proofs."""
 
@@ -51,7 +52,7 @@ class Cvc5Options:
     proofs: Path | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeCheckResult:
     """The result of verifying one size.
 
@@ -276,7 +277,7 @@ def _iter_goal_answers(rebuilt: Sequence[ObligationFile], results: Sequence[Answ
 OTHER_CLAUSES = ": the refutation is for different clauses"
 
 
-@dataclass(frozen=True)
+@immutable
 class _RefutationResults:
     """The number of valid refutations, the invalid ones, and the `differences` that another encoder would explain."""
 

@@ -7,7 +7,7 @@ conditions that the encoding itself assumes.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, owns_ballot
 from oneleader.modelcheck.proof.encode.clocks import encode_clock_matches_timer
@@ -64,6 +64,7 @@ from oneleader.modelcheck.semantics.properties import (
     STANDARD_TEXTS,
     TOKEN_NEVER_GOES_BACKWARDS,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import find_local_quorum, is_own_quorum
 from oneleader.spec.protocol import Expression, GivenConstraint, Local, Property, PropertyKind
@@ -75,7 +76,7 @@ MINORITY_CANNOT_ELECT = "minority_cannot_elect"
 MINORITY_TEXT = "a partition that contains no quorum cannot elect a leader on its own"
 
 
-@dataclass(frozen=True)
+@immutable
 class Claim:
     """A predicate that must hold in every state.
 
@@ -90,7 +91,7 @@ class Claim:
     about: str | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class StepClaim:
     """A predicate that must hold for every step that changes one of the symbols in `reads`."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import product
 from typing import assert_never
 
@@ -55,6 +55,7 @@ from oneleader.modelcheck.proof.encode.values import (
     unify_sorts,
 )
 from oneleader.modelcheck.semantics.evaluate import kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.protocol import (
     Apply,
@@ -95,7 +96,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.types import IntType, ProcessType, SetType
 
 
-@dataclass(frozen=True)
+@immutable
 class Scope:
     """The context in which an expression is encoded.
 

@@ -31,6 +31,7 @@ from oneleader.modelcheck.proof.encode.values import (
     merge_values,
     read_variable,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     Assert,
     Assign,
@@ -51,7 +52,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.types import MapType, Type
 
 
-@dataclass(frozen=True)
+@immutable
 class SendEffect:
     """One `send` or `broadcast`.
 

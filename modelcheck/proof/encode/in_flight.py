@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.modelcheck.proof.encode.expressions import quantify_with_expansion
 from oneleader.modelcheck.proof.encode.logic import (
     POSITION,
@@ -18,10 +16,11 @@ from oneleader.modelcheck.proof.encode.logic import (
 )
 from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable, process_sort
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Message
 
 
-@dataclass(frozen=True)
+@immutable
 class InFlightMessage:
     """A symbolic message. `position` is empty if the network has no positions."""
 

@@ -12,7 +12,7 @@ Each goal is negated, so that a solver proves it by answering `unsat`.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import lru_cache
 from itertools import product
 from math import prod
@@ -62,6 +62,7 @@ from oneleader.modelcheck.proof.encode.values import founders_name
 from oneleader.modelcheck.proof.solvers import BEGIN
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS
 from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, Constant
 from oneleader.spec.types import SetType
 
@@ -71,7 +72,7 @@ CACHED_FORMULAS = 1024
 """The size of each cache of results about a formula. Most formulas occur in many queries."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Goal:
     """A named formula to prove or assume, with its text for display."""
 
@@ -80,7 +81,7 @@ class Goal:
     formula: Term
 
 
-@dataclass(frozen=True)
+@immutable
 class Obligation:
     """The claim that `goals` follow from `hypotheses`, after the step `unit` if there is one."""
 
@@ -92,7 +93,7 @@ class Obligation:
     functions: tuple[tuple[str, tuple[str, ...], str], ...] = ()
 
 
-@dataclass(frozen=True)
+@immutable
 class Invariant:
     """The well-formedness conditions of the encoding, and the clauses of the invariant."""
 
@@ -331,7 +332,7 @@ EVERYWHERE_SUFFIX = "/everywhere"
 """The name suffix of a hypothesis that keeps its quantifiers, where its plain name would mean a few instances."""
 
 
-@dataclass(frozen=True)
+@immutable
 class NegatedGoals:
     """The negation of some goals, with Skolem constants for their outer universal quantifiers."""
 

@@ -7,12 +7,12 @@ and `counted_quorums` builds the obligations that prove it for all sizes.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from itertools import combinations_with_replacement
 
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator, inline_calls
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, quorum_sort, resize_setting
 from oneleader.modelcheck.semantics.properties import meets_definition
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Apply,
@@ -32,7 +32,7 @@ from oneleader.spec.types import BOOL, SetType
 SAMPLE_SIZES = (1, 2, 3, 4, 5)
 
 
-@dataclass(frozen=True)
+@immutable
 class QuorumSystem:
     kind: str
     definition: Definition

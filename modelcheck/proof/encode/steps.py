@@ -7,7 +7,7 @@ definition of the new value of each symbol that it changes.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple, assert_never
 
@@ -24,6 +24,7 @@ from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_membe
 from oneleader.modelcheck.proof.encode.world import encode_environment_steps
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.environment import DUPLICATION, MessageStep, steps_of_messages
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Handler, Message, OnAction, OnInput, OnMessage, OnTimeout, ProcessKind
 from oneleader.spec.types import (
     BoolType,
@@ -70,7 +71,7 @@ Known = Mapping[int, Symbolic]
 """The values that an event binds, by the identity of the handler's local."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _Event:
     """An event at a process of type `kind`, which can occur if `enabled` holds.
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.logic import FALSE, Term, apply, conjunction, substitute, variable
 from oneleader.modelcheck.proof.encode.setting import Setting, View, process_sort
 from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Handler
 
 POST_STATE_PREFIX = "next/"
@@ -21,7 +21,7 @@ Functions = tuple[tuple[str, tuple[str, ...], str], ...]
 """Function declarations, as (name, argument sorts, result sort)."""
 
 
-@dataclass(frozen=True)
+@immutable
 class SymbolDefinition:
     """The definition of a symbol as a function of its arguments."""
 
@@ -32,7 +32,7 @@ class SymbolDefinition:
         return substitute(self.body, dict(zip(self.parameters, arguments, strict=True)))
 
 
-@dataclass(frozen=True)
+@immutable
 class Unit:
     """One kind of step.
 
@@ -70,7 +70,7 @@ class Unit:
         return view
 
 
-@dataclass(frozen=True)
+@immutable
 class IntermediateState:
     """A state in the middle of a step, expressed over the pre-state."""
 
@@ -87,7 +87,7 @@ class IntermediateState:
         return IntermediateState(self.setting, view)
 
 
-@dataclass(frozen=True)
+@immutable
 class Outcome:
     """The effects of a handler: its changes, its failure condition and its sends."""
 

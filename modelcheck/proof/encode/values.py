@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     set_sort,
 )
 from oneleader.spec.founders import FOUNDERS
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -61,7 +62,7 @@ class Members:
     has: Callable[[Term], Term]
 
 
-@dataclass(frozen=True)
+@immutable
 class Maybe:
     """An optional scalar that is not a process. `value` is meaningless unless `given` holds."""
 
@@ -69,7 +70,7 @@ class Maybe:
     value: Term
 
 
-@dataclass(frozen=True)
+@immutable
 class Entries:
     """A map whose keys are the processes of the type `key`."""
 

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
 
-@dataclass(frozen=True)
+@immutable
 class ScheduleProver:
     """A `RecoveryProver`. It is a dataclass because the options of a check are hashed for checkpoints.
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Handler, Network, OnAction, OnMessage, OnTimeout, Property, PropertyKind, Protocol
 
@@ -42,7 +43,7 @@ class Round:
 Schedule = tuple[Round, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class Strategy:
     """Schedules of which at least one reaches the goal from every state.
 
@@ -53,7 +54,7 @@ class Strategy:
     any_coordinator: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class RecoveryProof:
     """A proved goal for one cluster size, where None means any number of nodes from two upward.
 

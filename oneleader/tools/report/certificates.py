@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from pathlib import Path
 
 from oneleader import __version__
@@ -16,6 +15,7 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text
@@ -74,7 +74,7 @@ def _list_solver_times(proof: Proof) -> Iterator[StepDuration]:
                 )
 
 
-@dataclass(frozen=True)
+@immutable
 class RecheckSummary:
     """The result of rechecking a certificate with a second solver.
 

@@ -7,7 +7,7 @@ one of them, or a property is false in it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.checkpoint.result_cache import map_cached
@@ -24,6 +24,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY, describe_sizes
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 SECONDS = 5.0
@@ -34,7 +35,7 @@ MIN_CLAUSES_TO_FORK = 20
 """With fewer clauses, worker processes cost more time than they save."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ClauseJustification:
     """A counterexample that shows why a clause is needed, or a remark on why there is none."""
 

@@ -7,7 +7,6 @@ proof search runs.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.base.outcome import Limits, Progress
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
@@ -18,6 +17,7 @@ from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
 from oneleader.tools.explorer.frames import convert_trace
 from oneleader.tools.report.clauses import ClauseJustification, justify_clauses
@@ -32,7 +32,7 @@ MEMORY_LIMIT_BYTES = 2**28
 ProgressCallback = Callable[[str], None]
 
 
-@dataclass(frozen=True)
+@immutable
 class CertificateArchive:
     """A parsed certificate together with its archive, `content`.
 
@@ -49,7 +49,7 @@ Certify = Callable[[Protocol, ProgressCallback], CertificateArchive | None]
 """A function that returns the certificate of a spec, or None if nothing is proved."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ReportInputs:
     """All inputs of a report. `needed` explains each clause, keyed by proof directory and then by clause name."""
 

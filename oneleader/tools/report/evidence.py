@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Property, PropertyKind, Protocol
 from oneleader.tools.report.phrases import Sizes
 
@@ -35,7 +36,7 @@ def remove_leader_witness(trace: Trace) -> Trace:
     return replace(trace, model=replace(trace.model, protocol=replace(protocol, properties=own)))
 
 
-@dataclass(frozen=True)
+@immutable
 class ProvedProperties:
     """Properties that a certificate proves without bounds, for some sizes, a network and faults.
 
@@ -64,7 +65,7 @@ class ProvedProperties:
         return sizes and faults and all(in_proof or not in_model for in_model, in_proof in flags)
 
 
-@dataclass(frozen=True)
+@immutable
 class RefutedProperty:
     """A property that some run of a model violates. `property` is empty if the failure has no property name, as when
     initialization fails.
@@ -76,7 +77,7 @@ class RefutedProperty:
     trace: Trace | None
 
 
-@dataclass(frozen=True)
+@immutable
 class Evidence:
     """Everything that is known about a spec.
 

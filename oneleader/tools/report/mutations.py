@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from itertools import islice
 from typing import NamedTuple, assert_never
 
@@ -21,6 +20,7 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.model import Mutant
 from oneleader.tools.report.phrases import format_count
@@ -33,7 +33,7 @@ MAX_SURVIVOR_TRACES = 4
 """The number of surviving mutants to show with a trace that distinguishes them from the spec."""
 
 
-@dataclass(frozen=True)
+@immutable
 class MutationResults:
     """The results of mutation testing. `runs` holds example traces, keyed by the mutant's index in the survey."""
 

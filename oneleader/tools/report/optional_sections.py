@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import importlib.util
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import RefutedProperty
 from oneleader.tools.report.model import ComparisonSection, Row, StepDuration
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 ProgressCallback = Callable[[str], None]
 
 
-@dataclass(frozen=True)
+@immutable
 class Node:
     """The sizes for which the generated node was proved equivalent to the spec, and the solver that proved it."""
 
@@ -33,7 +33,7 @@ class Node:
     seconds: float
 
 
-@dataclass(frozen=True)
+@immutable
 class Extras:
     """The results of the optional analyses. Each is None if it was not run."""
 
