@@ -192,14 +192,18 @@ def _build_needs_table(
     masks: dict[tuple[int, ...], int],
 ) -> list[int]:
     """Return, for each local state of a receiver, the index in `masks` of the messages that it still needs."""
-    addressed = _messages_to(layout, receiver)
-    everything = _to_masks((bit for bit, _ in addressed), slots)
+    addressed = [
+        (slots[name, word], 1 << shift, packet) for (name, word, shift), packet in _messages_to(layout, receiver)
+    ]
     cache: dict[frozenset[Packet], int] = {}
 
     def mask_index(dead: frozenset[Packet]) -> int:
         if dead not in cache:
-            needed = _to_masks((bit for bit, packet in addressed if packet not in dead), slots) if dead else everything
-            cache[dead] = masks.setdefault(needed, len(masks))
+            needed = [0] * len(slots)
+            for slot, bit, packet in addressed:
+                if packet not in dead:
+                    needed[slot] |= bit
+            cache[dead] = masks.setdefault(tuple(needed), len(masks))
         return cache[dead]
 
     table = [mask_index(frozenset())]
@@ -221,13 +225,6 @@ def _build_needs_table(
         for position, dead in sorted(entries, key=lambda entry: entry[0]):
             table[position] = mask_index(dead)
     return table
-
-
-def _to_masks(bits: Iterator[tuple[Name, int, int]], slots: dict[tuple[Name, int], int]) -> tuple[int, ...]:
-    masks = [0] * len(slots)
-    for name, word, shift in bits:
-        masks[slots[name, word]] |= 1 << shift
-    return tuple(masks)
 
 
 def _messages_to(layout: Layout, receiver: Name) -> list[tuple[tuple[Name, int, int], Packet]]:
