@@ -13,7 +13,7 @@ from pathlib import Path
 
 from oneleader import CORE_PACKAGES, __version__
 
-SOURCE_SUFFIXES = frozenset({".py", ".c", ".h", ".lark", ".j2", ".css", ".js"})
+SOURCE_SUFFIXES = (".py", ".c", ".h", ".lark", ".j2", ".css", ".js")
 
 
 @cache
@@ -23,9 +23,11 @@ def build_id() -> str:
     for package in (None, *CORE_PACKAGES):
         root = Path(__file__).parent if package is None else Path(str(files(f"oneleader.{package}")))
         for directory, _, names in os.walk(root):
-            for path in (Path(directory, name) for name in names):
-                if path.suffix in SOURCE_SUFFIXES:
-                    sources[Path(package or "", path.relative_to(root)).as_posix()] = path
+            absolute = Path(directory)
+            relative = Path(package or "", absolute.relative_to(root))
+            for name in names:
+                if name.endswith(SOURCE_SUFFIXES):
+                    sources[(relative / name).as_posix()] = absolute / name
     digest = hashlib.sha256()
     for name, path in sorted(sources.items()):
         digest.update(name.encode() + b"\0" + path.read_bytes() + b"\0")
