@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cached_property, lru_cache, partial
 from itertools import product
+from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.bmc.unroll import iter_relation_entries
 from oneleader.modelcheck.proof.encode.claims import Claim
@@ -25,6 +26,11 @@ from oneleader.modelcheck.traces.explain import explain, explain_failure, explai
 from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec.protocol import Property, PropertyKind
 
+_ground_formulas: WeakKeyDictionary[Claim, tuple[Term, tuple[str, ...]]] = WeakKeyDictionary()
+"""Each claim's ground formula, and the names of the cells and relations in it.
+
+A claim belongs to one setting, so all evaluators can share them."""
+
 
 class ClaimEvaluator:
     """Evaluates claims with the reference semantics if it knows them, and otherwise with their formulas."""
@@ -36,8 +42,6 @@ class ClaimEvaluator:
         self._trial_order = list(self.claims)
         """The claims that were false most recently come first, because similar states violate the same claims."""
         self.speller = Grounder(setting)
-        self._formulas: dict[str, tuple[Term, tuple[str, ...]]] = {}
-        """Each claim's ground formula, and the names of the cells and relations in it."""
         self._results: dict[object, bool] = {}
         self._encode_state = lru_cache(maxsize=2)(partial(_encode_state, setting, self.speller))
 
@@ -92,11 +96,11 @@ class ClaimEvaluator:
 
     def _formula_holds(self, claim: Claim, state: State) -> bool:
         """Evaluate a claim's formula, unless its value is known from a state that agrees on all that it reads."""
-        if claim.name not in self._formulas:
+        if claim not in _ground_formulas:
             formula = self.speller.ground(claim.holds(base_view(self.setting)))
             names = tuple({part.name for part in subterms(formula) if part.operator == "apply"})
-            self._formulas[claim.name] = formula, names
-        formula, names = self._formulas[claim.name]
+            _ground_formulas[claim] = formula, names
+        formula, names = _ground_formulas[claim]
         entries, cells = self._encode_state(state)
         key = formula, state.links, *(tuple(entries[name]) if name in entries else cells.get(name) for name in names)
         if key not in self._results:

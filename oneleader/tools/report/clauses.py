@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGr
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import (
     IMPLIED_PREFIX,
+    Invariant,
     Obligation,
     build_invariant,
     build_obligations,
@@ -58,9 +59,8 @@ def justify_clauses(
     notify(f"finding out why each of {len(clauses)} clauses is needed")
     setting = group.setting(whole, size.size)
     try:
-        by_name = {
-            item.name: item for item in build_obligations(setting, build_invariant(setting, group.told.invariant))
-        }
+        invariant = build_invariant(setting, group.told.invariant)
+        by_name = {item.name: item for item in build_obligations(setting, invariant)}
     except UnprovableError:
         return {}
 
@@ -68,7 +68,7 @@ def justify_clauses(
 
     def explain(clause: str) -> ClauseJustification:
         dependents = list(_weaken_obligations(size, by_name, clause))
-        return _explain_clause(setting, group.told.invariant, dependents, clause, texts)
+        return _explain_clause(setting, invariant, dependents, clause, texts)
 
     cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
     if len(clauses) >= MIN_CLAUSES_TO_FORK:
@@ -102,9 +102,9 @@ def _weaken_obligations(size: ClaimedSize, by_name: dict[str, Obligation], claus
 
 
 def _explain_clause(
-    setting: Setting, invariant: tuple[str, ...], dependents: list[Obligation], clause: str, texts: dict[object, str]
+    setting: Setting, invariant: Invariant, dependents: list[Obligation], clause: str, texts: dict[object, str]
 ) -> ClauseJustification:
-    remaining = build_invariant(setting, [name for name in invariant if name != clause])
+    remaining = replace(invariant, clauses=tuple(claim for claim in invariant.clauses if claim.name != clause))
     properties = tuple(
         claim for claim in list_state_goals(setting) if claim.name not in (MINORITY_CANNOT_ELECT, clause)
     )
