@@ -18,7 +18,7 @@ from oneleader.spec.definitions import apply_definition
 from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, split_pair
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import bind_unwrapped_options, find_narrowed_options, to_singleton_set, unwrap_option
-from oneleader.spec.order import compare_processes, encode_pair, process_in
+from oneleader.spec.order import compare_processes, compare_token_with_pair, process_in
 from oneleader.spec.protocol import (
     Arithmetic,
     Compare,
@@ -116,12 +116,17 @@ def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Nam
         token = place.locals.get(name.word.text) if isinstance(name, syntax.NameOf) else None
         if token in names.past_tokens and (pair := split_pair(other, place, names)) is not None:
             number, process = (check_expression(part, place, names) for part in pair)
-            if number.type != NAT or process.type != names.pair_token_process:
+            if number.type != NAT or process_in(process.type) != names.pair_token_process:
                 actual, wanted = f"`({number.type}, {process.type})`", f"`(nat, {names.pair_token_process})`"
                 raise names.report("E0304", f"unexpected type {actual}", other.span, f"expected {wanted}")
-            sides = token, encode_pair(number, process, other.span, names.create_local)
-            left, right = sides if name is tree.left else sides[::-1]
-            return Compare(Comparison(tree.operator), left, right, tree.span)
+            return compare_token_with_pair(
+                Comparison(tree.operator),
+                token,
+                (number, process),
+                tree.span,
+                names.create_local,
+                is_token_left=name is tree.left,
+            )
     return None
 
 

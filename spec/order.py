@@ -11,6 +11,7 @@ from oneleader.spec.protocol import (
     Comparison,
     Comprehension,
     Connective,
+    Constant,
     Everyone,
     Expression,
     Local,
@@ -79,7 +80,64 @@ def encode_pair(number: Expression, process: Expression, span: Span, create_loca
     return Arithmetic(Operator.PLUS, rounds, Size(before, NAT, span), NAT, span)
 
 
-def _new_quantified_process(of: Type, span: Span, create_local: LocalFactory) -> tuple[Local, Everyone]:
+def decode_pair(tree: object) -> tuple[Expression, Expression] | None:
+    """Return the number and the process that `encode_pair` has encoded, or None for any other tree."""
+    match tree:
+        case Arithmetic(
+            Operator.PLUS,
+            Arithmetic(Operator.TIMES, number, Size(Everyone())),
+            Size(Comprehension(_, Everyone(), Compare(Comparison.LESS, _, process))),
+        ):
+            return number, process
+    return None
+
+
+def compare_pairs(
+    comparison: Comparison, left: tuple[Expression, Expression], right: tuple[Expression, Expression]
+) -> Expression:
+    """Build the lexicographic comparison of two pairs."""
+    is_tie = Compare(Comparison.EQUAL, left[0], right[0])
+    by_first = Logical(Connective.AND, Not(is_tie), Compare(comparison, left[0], right[0]))
+    return Logical(Connective.OR, by_first, Logical(Connective.AND, is_tie, Compare(comparison, left[1], right[1])))
+
+
+def compare_token_with_pair(
+    comparison: Comparison,
+    token: Expression,
+    pair: tuple[Expression, Expression],
+    span: Span,
+    create_local: LocalFactory,
+    *,
+    is_token_left: bool,
+) -> Expression:
+    """Compare an encoded token with a number and a process. If the process is optional, `none` sorts first."""
+    number, process = pair
+
+    def compare(operator: Comparison, owner: Expression) -> Expression:
+        encoded = encode_pair(number, owner, span, create_local)
+        return Compare(operator, token, encoded, span) if is_token_left else Compare(operator, encoded, token, span)
+
+    if not isinstance(process.type, OptionType):
+        return compare(comparison, process)
+    local, everyone = _new_quantified_process(process.type, span, create_local, "owning")
+    is_owner = Compare(Comparison.EQUAL, local, process, span)
+    is_none = Compare(Comparison.EQUAL, process, Constant(None, process.type, span), span)
+    lower, higher = (Comparison.LESS, Comparison.LESS_EQUAL), (Comparison.GREATER, Comparison.GREATER_EQUAL)
+    token_below, token_above = (lower, higher) if is_token_left else (higher, lower)
+    # A token is below `(number, none)` if it is below every `(number, process)`, and above it otherwise.
+    if comparison in (*token_below, Comparison.DIFFERENT):
+        quantifier, guard, join, for_none = Quantifier.FORALL, Connective.IMPLIES, Connective.AND, token_below[0]
+    else:
+        quantifier, guard, join, for_none = Quantifier.EXISTS, Connective.AND, Connective.OR, token_above[1]
+    body = Logical(guard, is_owner, compare(comparison, local), span)
+    if comparison in (*lower, *higher):
+        body = Logical(join, body, Logical(guard, is_none, compare(for_none, local), span), span)
+    return Quantification(quantifier, local, everyone, body, span)
+
+
+def _new_quantified_process(
+    of: Type, span: Span, create_local: LocalFactory, prefix: str = "some"
+) -> tuple[Local, Everyone]:
     kind = process_in(of)
     assert kind is not None
-    return create_local(Word(f"some_{kind}", span), kind), Everyone(SetType(kind), span)
+    return create_local(Word(f"{prefix}_{kind}", span), kind), Everyone(SetType(kind), span)

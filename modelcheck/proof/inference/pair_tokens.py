@@ -7,38 +7,42 @@ fact about past leaders that a proof needs is that none had a higher token than 
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 from oneleader.modelcheck.proof.inference.atom import substitute_self
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.spec.fields import with_parts
 from oneleader.spec.lint import walk_nodes
+from oneleader.spec.order import compare_pairs, decode_pair
 from oneleader.spec.protocol import (
-    Arithmetic,
     Compare,
     Comparison,
-    Comprehension,
-    Everyone,
     Expression,
     LeaderQuantification,
-    Operator,
     Protocol,
     Quantifier,
     Self,
-    Size,
 )
 
 
 def reduce_pair_token(protocol: Protocol) -> Protocol | None:
     """Return the protocol with the number of its token as the token, or None if the token is not such a pair."""
     leader = protocol.leader
-    match None if leader is None else leader.token:
-        case Arithmetic(
-            Operator.PLUS,
-            Arithmetic(Operator.TIMES, number, Size(Everyone())),
-            Size(Comprehension(_, Everyone(), Compare(Comparison.LESS, _, Self()))),
-        ) if leader is not None:
-            return replace(protocol, leader=replace(leader, token=number))
-    return None
+    if leader is None or (pair := decode_pair(leader.token)) is None or not isinstance(pair[1], Self):
+        return None
+    return replace(protocol, leader=replace(leader, token=pair[0]), properties=_split_tokens(protocol.properties, {}))
+
+
+def _split_tokens(tree: Any, pairs: dict[Expression, tuple[Expression, Expression]]) -> Any:
+    """Rewrite the comparisons of past tokens as comparisons of their numbers and processes."""
+    if isinstance(tree, LeaderQuantification):
+        pairs = {**pairs, tree.token: (tree.token, tree.process)}
+    elif isinstance(tree, Compare) and pairs:
+        left, right = (pairs.get(side) or decode_pair(side) for side in (tree.left, tree.right))
+        if left and right:
+            return compare_pairs(tree.comparison, left, right)
+    return with_parts(tree, lambda part: _split_tokens(part, pairs))
 
 
 def make_token_bound(original: Protocol, reduced: Protocol) -> Lemma:
