@@ -208,7 +208,8 @@ class State:
                     yield _Instance(processes, TRUE_LITERAL)
                 case Form.MEMBER:
                     symbol = f"{get_process_kind(fact.bound[1])}.{fact.of}"
-                    yield _Instance(processes, self.world.literal(self.view(symbol, processes[::-1])))
+                    is_member = TRUE_LITERAL if fact.is_map else self.world.literal(self.view(symbol, processes[::-1]))
+                    yield _Instance(processes, is_member)
                 case Form.MESSAGE | Form.LED:
                     symbol = "led" if fact.form is Form.LED else f"sent/{fact.of}"
                     for slot in slots[symbol]:
@@ -230,16 +231,13 @@ class State:
         values = np.zeros(literals.shape[1:], dtype=np.int32)
         for at, (column, options) in enumerate(zip(fact.columns, choices, strict=True)):
             values[at, : len(options)] = [value for value, _, _ in options]
-            whose = next(fact.bound.index(part) for part in walk_nodes(column) if part in fact.bound)
-            known: dict[Symbolic, list[int]] = {}
+            used = {part.identity: fact.bound.index(part) for part in walk_nodes(column) if part in fact.bound}
+            known: dict[tuple[Symbolic, ...], list[int]] = {}
             for row, instance in enumerate(instances):
-                value = instance.values[whose]
-                if value not in known:
-                    given = {fact.bound[whose].identity: value}
-                    known[value] = [
-                        self.literal(equality(column, constant), given | more) for _, constant, more in options
-                    ]
-                literals[row, at, : len(options)] = known[value]
+                given = {identity: instance.values[index] for identity, index in used.items()}
+                if (key := tuple(given.values())) not in known:
+                    known[key] = [self.literal(equality(column, value), given | more) for _, value, more in options]
+                literals[row, at, : len(options)] = known[key]
         return np.array([instance.there for instance in instances], dtype=np.int32), literals, values
 
     def _iter_column_values(self, column: Expression) -> Iterator[tuple[int, Expression, dict[int, Symbolic]]]:

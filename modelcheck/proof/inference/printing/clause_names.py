@@ -107,7 +107,7 @@ def _describe_fact(fact: Fact) -> str:
         case Form.MESSAGE:
             return f"{fact.of} message"
         case Form.MEMBER:
-            return f"member of {fact.of}"
+            return f"{'entry' if fact.is_map else 'member'} of {fact.of}"
         case Form.LED:
             return "past leader"
         case _:

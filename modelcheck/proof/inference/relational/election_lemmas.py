@@ -107,10 +107,9 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
         owner = subject.bound[0]
         if owner.type != members.bound[1].type or subject.request is not None:
             continue
+        renaming = {members.bound[0]: witness.bound[0], members.bound[1]: owner}
         ties = {
-            tie: equality(
-                witness.columns[tie[1]], substitute_locals(members.columns[tie[0]], {members.bound[1]: owner})
-            )
+            tie: equality(witness.columns[tie[1]], substitute_locals(members.columns[tie[0]], renaming))
             for tie in inclusion.ties[1:]
         }
         if subject.form is Form.PROCESS:

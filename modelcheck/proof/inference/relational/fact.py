@@ -1,6 +1,7 @@
 """Represent states as relations, with one table for each type of fact.
 
 A fact is a process, an in-flight message, a member of a process's set, or a past leader, together with all its values.
+The keys of a map count as members, and have their entry as a further value.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from oneleader.spec.order import process_in
 from oneleader.spec.protocol import (
     Connective,
     Constant,
+    Entry,
     Everyone,
     Expression,
     LeaderQuantification,
@@ -107,6 +109,10 @@ class Fact:
         return f"{self.form.value}/{whose}{self.of}"
 
     @property
+    def is_map(self) -> bool:
+        return self.form is Form.MEMBER and isinstance(self.columns[-1], Entry)
+
+    @property
     def is_derived(self) -> bool:
         return bool(self.flags) or self.request is not None
 
@@ -145,7 +151,7 @@ class Fact:
             case Form.MESSAGE:
                 return MessageQuantification(quantifier, self.of, tuple(others[1:]), first, others[0], body)
             case Form.MEMBER:
-                held = Read(others[0], self.of, everyone(first).type)
+                held = everyone(first) if self.is_map else Read(others[0], self.of, everyone(first).type)
                 return Quantification(
                     quantifier, others[0], everyone(others[0]), Quantification(quantifier, first, held, body)
                 )
@@ -242,6 +248,10 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
             if isinstance(variable.type, SetType):
                 both = bound(("p", variable.type.of), ("q", ProcessType(kind.name)))
                 facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]))))
+            elif isinstance(variable.type, MapType) and comparison_sort(variable.type.value):
+                both = bound(("p", variable.type.key), ("q", ProcessType(kind.name)))
+                entry = Entry(Read(both[1], variable.name, variable.type), both[0], variable.type.value)
+                facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]), entry)))
     if protocol.leader is not None:
         both = bound(("p", ProcessType(protocol.leader.kind)), ("token", NAT))
         facts.append(Fact(Form.LED, "", both, both))
@@ -290,7 +300,8 @@ def _iter_rows(protocol: Protocol, fact: Fact, sample: Sample) -> Iterator[Seque
             kind = get_process_kind(fact.bound[1])
             at = [variable.name for variable in protocol.kind(kind).variables].index(fact.of)
             for number, values in enumerate(sample.values[kind]):
-                yield from ((member, number, *select_columns(kind, values)) for member in values[at])
+                for member, *entry in enumerate(values[at]) if fact.is_map else zip(values[at]):
+                    yield member, number, *select_columns(kind, values), *entry
         case Form.LED:
             yield from sample.led
         case _:

@@ -36,6 +36,7 @@ from oneleader.spec.protocol import (
     Comparison,
     Connective,
     Constant,
+    Entry,
     Expression,
     Local,
     Logical,
@@ -197,7 +198,9 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
         raise UnprovableError("this many types of messages")
     numbers = sorted({0, *find_compared_constants(protocol)})
     ordered = {ProcessType(kind.name) for kind in protocol.kinds if kind.ordered}
-    frames = [_make_frame((fact,), None, numbers, ordered) for fact in first if fact.form is not Form.MEMBER]
+    frames = [
+        _make_frame((fact,), None, numbers, ordered) for fact in first if fact.form is not Form.MEMBER or fact.is_map
+    ]
     for later, earlier in combinations_with_replacement(range(len(first)), 2):
         first_fact, second_fact = first[earlier], second[later]
         joins: list[int | None] = []
@@ -232,7 +235,7 @@ def _make_frame(
             literals += [Literal(at, place, ways, True) for ways in EQUALITY_MASKS]
     for left, right in pairs:
         item, other = columns[left].type, columns[right].type
-        are_stored = all(isinstance(columns[at], Local | Read) and at not in fixed for at in (left, right))
+        are_stored = all(isinstance(columns[at], Local | Read | Entry) and at not in fixed for at in (left, right))
         if are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
             is_plain = isinstance(item, ProcessType) and isinstance(other, ProcessType)
             every = COMPARISONS if comparison_sort(item) == WIDE or process_in(item) in ordered else EQUALITY_MASKS

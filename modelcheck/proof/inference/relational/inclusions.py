@@ -32,7 +32,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Protocol, Quantifier, Read, Send
+from oneleader.spec.protocol import Assign, Broadcast, Constant, Entry, Expression, Protocol, Quantifier, Read, Send
 from oneleader.spec.types import BoolType, EnumType, OptionType, is_number
 
 Ties = tuple[tuple[int, int], ...]
@@ -93,7 +93,7 @@ def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
     if not isinstance(statement, Assign) or trigger is None:
         return False
     if subject.form is Form.MEMBER:
-        return subject.of == statement.variable and trigger.sender in walk_nodes(statement.value)
+        return subject.of == statement.variable and trigger.sender in walk_nodes(statement)
     is_stored = statement.value in (trigger.sender, *trigger.parameters) and is_process(statement.value)
     return subject.form is Form.PROCESS and subject.of == effect.handler.kind and is_stored
 
@@ -142,11 +142,13 @@ class _InclusionSearch:
         ]
 
     def _iter_modes(self, rows: Table) -> Iterator[tuple[Expression, Truths]]:
-        """Yield conditions on the flags and roles that the handlers test before they create the subject."""
+        """Yield conditions on map entries, and on the flags and roles tested before the subject is created."""
         tests = walk_nodes(tuple(effect.tests for effect in self.causes))
         tested = {part.variable for part in tests if isinstance(part, Read)}
         for at, column in enumerate(self.subject.columns):
-            if isinstance(column, Read) and column.variable in tested:
+            if isinstance(column, Entry) and is_number(column.type):
+                yield negate_condition(equality(column, Constant(0, column.type))), rows[:, at] != 0
+            elif isinstance(column, Entry) or (isinstance(column, Read) and column.variable in tested):
                 for constant in list_mode_values(column):
                     yield has_value(column, constant), rows[:, at] == encode_table_value(constant.value, column.type)
 
