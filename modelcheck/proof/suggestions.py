@@ -26,18 +26,21 @@ from oneleader.modelcheck.proof.inference.deadline import (
     deadline_after,
     enforce_deadline,
 )
-from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, mentions_past_leaders, reduce_pair_token
+from oneleader.modelcheck.proof.inference.pair_tokens import (
+    make_token_bound,
+    reduce_pair_token,
+)
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
 from oneleader.modelcheck.proof.inference.queries import Goal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
-from oneleader.modelcheck.proof.inference.search import SourceFactory
+from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, SourceFactory
 from oneleader.modelcheck.proof.inference.small_state import quantify_over_self
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assumptions
+from oneleader.modelcheck.proof.scope import expand_size, find_singleton_kinds, resolve_assumptions
 from oneleader.modelcheck.proof.searches import make_search_settings
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.evaluate import evaluate
@@ -104,12 +107,15 @@ def check_clauses(
     """Run the spec's checks on `clauses`, and return a suggestion or a violation, or None if no check finishes.
 
     Clauses about messages disable reductions. If that keeps every check from finishing, smaller bounds are tried.
+    Many clauses hold only for small quorums, so the first check is also run at the largest size of the proof.
     """
     extended = replace(proof, original=append_clauses(proof.original, clauses))
     names = frozenset(clause.name for clause in clauses)
     rows = [
         replace(row, sizes=(sizes,)) for check in proof.original.checks for row in check.rows for sizes in row.sizes
     ]
+    size = max((size.size or SAMPLED_SIZES[-1] for size in proof.sizes), default=1)
+    largest = replace(rows[0], sizes=(tuple(count or size for count in expand_size(proof.original, size)),))
     finished: list[Row] = []
 
     def explore(row: Row) -> ProofFailure | None:
@@ -123,9 +129,11 @@ def check_clauses(
         violation = next(filter(None, map(explore, rows)), None)
         if violation is None and not finished:
             violation = next(filter(None, map(explore, _shrink_row(rows[0]))), None)
+        if violation is None and max(largest.sizes[0]) > max(max(row.sizes[0]) for row in rows):
+            violation = explore(largest)
         if violation is not None:
             return violation
-    return Suggestion(clauses, tuple(finished), finished == rows) if finished else None
+    return Suggestion(clauses, tuple(finished), set(rows) <= set(finished)) if finished else None
 
 
 def _shrink_row(row: Row) -> list[Row]:
@@ -149,11 +157,7 @@ class _Candidates:
         self._source = source = create_source(settings, singletons, reduced is None)
         world = SmallWorld(abstract_quorums(settings[size], singletons), source.list_numbers(size))
         self._queries = WorldQueries(world, source)
-        claims = {
-            claim.name: claim
-            for claim in list_state_properties(world.setting)
-            if reduced is None or claim.expression is None or not mentions_past_leaders(claim.expression)
-        }
+        claims = {claim.name: claim for claim in list_state_properties(world.setting)}
         self._invariant: list[InvariantPart] = [
             name if claim.expression is None else Lemma(quantify_over_self(claim.expression, claim.about), name, "")
             for name, claim in claims.items()
