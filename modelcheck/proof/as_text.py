@@ -22,7 +22,8 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol, Row
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
 
 MAX_PROBLEMS = 20
@@ -168,9 +169,8 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     if wrong is not None:
         yield wrong.reason
     for part in proof.parts:
-        for size in part.sizes:
-            if size.refused:
-                yield f"{size.description}: {size.refused}"
+        for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused):
+            yield f"{_join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
         yield from _list_open_obligations(part)
         if part.unproved:
             yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
@@ -235,8 +235,8 @@ def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
         if not part.shown and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
-            if any(claim.kind is PropertyKind.INVARIANT for claim in part.protocol.properties) and not part.found:
-                yield "To see where the given clauses fail without waiting for the search, use --no-search."
+            if wrong is None or wrong.suggestion is None:
+                yield "To see which clauses are missing without waiting for the search, use --no-search."
         if any(
             obligation.answer in UNDECIDED
             for size in part.sizes
@@ -246,8 +246,21 @@ def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
             yield "Allow more time for each solver query with --time."
         if part.unproved:
             yield from _describe_missing_clause(proof, wrong)
+        if not part.shown and (line := _find_counted_majority(part.original)):
+            yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.refused.startswith(NOT_COVERED) for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
+
+
+def _find_counted_majority(protocol: Protocol) -> int | None:
+    """Return the line at which a handler or the leader condition compares a number with the number of processes."""
+    code = protocol.handlers, protocol.procedures, protocol.leader and protocol.leader.condition
+    for comparison in (node for node in walk_nodes(code) if isinstance(node, Compare)):
+        for node in walk_nodes(comparison):
+            match node:
+                case Size(Everyone()):
+                    return comparison.span.line
+    return None
 
 
 def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:

@@ -91,7 +91,7 @@ def discharge(
                     ask_briefly if is_brief else ask, size_problem, guide, refuted
                 )
             except UnprovableError as problem:  # Some formulas fail only when they are rendered.
-                refusals[size_problem.size] = describe_unsupported(problem)
+                refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
                 continue
             for name, goal_uses in proof.uses.items():
                 uses[name] = {**goal_uses, **uses[name]}

@@ -22,7 +22,7 @@ def list_open_obligations(sizes: tuple[SizeProof, ...]) -> list[str]:
 
 def only_implications_fail(sizes: tuple[SizeProof, ...]) -> bool:
     """Return whether the clauses are inductive, so that at most their implication of some properties is unproved."""
-    return all(map(_is_implication, list_open_obligations(sizes))) and not any(item.refused for item in sizes)
+    return all(map(_is_implication, list_open_obligations(sizes))) and not all(item.refused for item in sizes)
 
 
 def _is_implication(obligation: str) -> bool:

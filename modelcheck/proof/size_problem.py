@@ -22,6 +22,7 @@ from oneleader.modelcheck.proof.solvers import (
 )
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import PropertyKind, Protocol
 
 NOT_COVERED = "not covered"
 
@@ -165,7 +166,7 @@ class SizeProblem:
                 return apart
             _ = self.quorums, self.obligations
         except UnprovableError as problem:
-            return describe_unsupported(problem)
+            return describe_unsupported(problem, self.setting.protocol)
         return ""
 
 
@@ -188,6 +189,11 @@ def is_hopeless(setting: Setting, clauses: tuple[str, ...], seconds: float) -> b
     return any(answer == "sat" for file in files for answer, _ in z3_answers(file.text, seconds))
 
 
-def describe_unsupported(problem: UnprovableError) -> str:
+def describe_unsupported(problem: UnprovableError, protocol: Protocol) -> str:
     place = f" (line {problem.span.line})" if problem.span.line else ""
+    for claim in protocol.properties:
+        # A clause may have been appended to the spec, so its line number need not be that of any file.
+        span = claim.expression.span
+        if claim.kind is PropertyKind.INVARIANT and 0 < span.line <= problem.span.line <= span.end_line:
+            place = f" (invariant {claim.name})"
     return f"{NOT_COVERED}: {problem.reason}{place}"

@@ -393,7 +393,9 @@ def _describe_ending(trace: Trace) -> Conclusion:
         verdict = violation.verdict or verdict
         if violation.property == FAILURE:
             verdict = f"step {len(trace)} causes a runtime error"
-        if trace.arbitrary:
+        if trace.arbitrary and not trace.steps:
+            verdict = f"the invariant is too weak: {violation.property} is false in a state that may be unreachable"
+        elif trace.arbitrary:
             verdict = f"not inductive: {verdict}, starting from a state that may be unreachable"
         # A standard property is a sentence, which would read as a fact about the run without a label.
         is_sentence = violation.property != FAILURE and violation.text == STANDARD_TEXTS.get(violation.property)

@@ -1,6 +1,7 @@
 """A failed proof suggests clauses that have been model-checked and that close the gap."""
 
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -10,6 +11,7 @@ from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE, deadline_
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inference.relational import frame_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from tests.modelcheck.proof.test_user_clauses import SPEC, parse_clause
 from tests.paths import ROOT
@@ -117,3 +119,15 @@ def test_suggestion_replaces_a_deleted_clause(spec, name):
     whole = "\n".join((ROOT / f"{spec}.{suffix}").read_text() for suffix in ("elect", "invariant"))
     text = re.sub(rf"^invariant {name}\b.*\n(?: .*\n)*", "", whole, flags=re.MULTILINE)
     assert prove(text + "".join(suggest(text))).answer == "proved"
+
+
+def test_clause_that_is_false_at_the_largest_requested_size_is_refuted():
+    proof = replace(make_unattempted_proof(api.parse(SPEC), ProofOptions()), sizes=(SizeProof(4, "4 nodes", ()),))
+    clause = ClauseDeclaration("clause", "", parse_clause("size({n in node if n.leads}) < 4"))
+    assert suggestions.check_clauses(proof, (clause,), NO_DEADLINE).violated == ("clause",)
+
+
+def test_counted_majority_gets_advice_to_use_a_quorum():
+    counted = STAGES.replace("if second:", "if second and 2 * size({self}) <= size(node):")
+    assert "`quorum(voters)`" in prove(counted).to_text()
+    assert "`quorum(voters)`" not in prove(STAGES).to_text()

@@ -112,3 +112,13 @@ def test_attempt_with_the_given_clauses_is_reported_after_the_search_time_is_ove
     proof = prove(spec, ProofOptions((3, 5), search_deadline=deadline_after(-10.0)), lambda _: None)
     assert proof.was_out_of_time
     assert [size.proved for size in proof.sizes] == [True, False]
+
+
+def test_search_without_a_candidate_shows_where_the_smallest_size_fails(monkeypatch):
+    def run_out_of_time(_):
+        raise DeadlineExceededError
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", run_out_of_time)
+    general, fixed = prove(api.parse(STAGES), ProofOptions((None, 2)), lambda _: None).sizes
+    assert general.refused
+    assert "sat" in {result.answer for result in fixed.answers}

@@ -96,3 +96,39 @@ def test_clause_that_is_false_only_in_a_later_check_is_rejected(tmp_path):
     with pytest.raises(api.InputError, match="small_rounds") as raised:
         api.prove(api.parse(SPEC + "check large: 2 nodes, round <= 6\n"), sizes=[3], clauses=clauses)
     assert len(raised.value.counterexample) == 5
+
+
+OPTIONAL_OWNER = (
+    SPEC.replace("    leads: bool", "    owner: node? = none\n    leads: bool")
+    + """
+input point(n: node): owner := n
+"""
+)
+
+
+@pytest.mark.parametrize("template", ["{0} {1} (m.round, m.owner)", "(m.round, m.owner) {1} {0}"])
+def test_token_compares_with_an_optional_pair_as_its_parts_do(template):
+    text = OPTIONAL_OWNER.replace("round <= 3", "round <= 2")
+    for index, operator in enumerate(("<", "<=", "==", "!=", ">=", ">")):
+        by_token, by_parts = (template.format(side, operator) for side in ("t", "(n.round, n)"))
+        agreement = f"t == (n.round, n) implies ({by_token}) == ({by_parts})"
+        text += f"safety same_{index}: forall n led with t: forall m in node: {agreement}\n"
+    assert api.check(api.parse(text)).answer == "holds within bounds"
+
+
+@pytest.mark.slow
+def test_search_supports_a_clause_that_compares_a_token_with_a_pair():
+    text = OPTIONAL_OWNER.replace("input point(n: node): owner := n", "action claim: owner := self")
+    text = text.replace("action stand:", "action stand if owner != none:")
+    text += "invariant owned: forall n led with t: t <= (n.round, n.owner)\n"
+    assert api.prove(api.parse(text), sizes=[3]).answer == "proved"
+
+
+def test_unsupported_clause_is_named_and_does_not_affect_other_sizes(tmp_path):
+    clauses = tmp_path / "my.invariant"
+    clauses.write_text("invariant counted:\n    size({n in node if n.leads}) + round >= 0\n")
+    spec = "protocol p\nprocess node:\n    round: nat = 0\n    leads: bool = false\naction rest: leads := false\n"
+    spec += "leader if leads with token round\nsafety idle: not leads\n"
+    fixed, general = api.prove(api.parse(spec), sizes=[2, "any"], clauses=clauses, search=False).to_json()["sizes"]
+    assert fixed["proved"]
+    assert "counted" in general["refused"]
