@@ -24,7 +24,7 @@ from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import Check, Protocol, Row
+from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
 
 PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
@@ -191,8 +191,13 @@ def explore_checks(
         Limits(seconds=seconds), network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver()
     )
     for check in proof.original.checks if checks is None else checks:
+        protocol = proof.original
+        if proof.network == protocol.network and any(row.kept for row in check.rows):
+            # The proof needs the network faults that this check disables, but liveness is not claimed under them.
+            safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
+            protocol = replace(protocol, properties=safety)
         try:
-            verdict = run_resumable_check(proof.original, check, options)
+            verdict = run_resumable_check(protocol, check, options)
         except (EngineUnavailableError, SpecError):
             return None
         seen(verdict)
