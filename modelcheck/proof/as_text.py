@@ -201,8 +201,11 @@ def _describe_row(protocol: Protocol, row: Row) -> str:
     parts = [count(size, kind.name) for size, kind in zip(row.sizes[0], protocol.kinds, strict=True)]
     parts += [f"{bound.variable} <= {bound.limit}" for bound in row.bounds]
     parts += [f"channel <= {row.channel}"] if row.channel else []
-    disabled = sorted((*(kind.value for kind in row.without), *row.kept))
-    return ", ".join(dict.fromkeys(parts)) + (f", without {', '.join(disabled)}" if disabled else "")
+    if isinstance(row.founders, int):
+        parts.append(count(row.founders, "founder"))
+    elif row.founders is not None:
+        parts.append(f"founders {' and '.join(str(index + 1) for index in sorted(row.founders))}")
+    return ", ".join(dict.fromkeys(parts)) + (f", without {format_fault_kinds(row.without)}" if row.without else "")
 
 
 def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator[str]:
@@ -225,8 +228,8 @@ def _describe_missing_clause(proof: Proof, wrong: ProofFailure | None) -> Iterat
     elif wrong.suggestion is not None:
         yield f"Add the suggestion below to a file, {rerun}"
     else:
-        yield "Work out why no run reaches the starting state in the chart."
-        yield f"Write that reason as an `invariant` in a file, {rerun}"
+        yield "Work out whether a run can reach the starting state in the chart."
+        yield f"If not, write the reason as an `invariant` in a file, {rerun}"
         if not proof.original.checks:
             yield "Add a `check` to the spec, because the prover suggests only clauses that it has model-checked."
 

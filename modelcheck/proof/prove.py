@@ -154,7 +154,7 @@ def _prove_group(
     try:
         proof = _run_searches(attempts)
     except DeadlineExceededError:
-        notify(f"no invariant was found within {wanted.search_seconds:g} s")
+        notify(f"the search for an invariant reached its limit of {wanted.search_seconds:g} s")
         proof = _recover_from_timeout(attempts, known, own)
     if proof is None:
         notify("no invariant was found; continuing with the spec's own clauses")

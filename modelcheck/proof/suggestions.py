@@ -111,8 +111,13 @@ def check_clauses(
     """
     extended = replace(proof, original=append_clauses(proof.original, clauses))
     names = frozenset(clause.name for clause in clauses)
+    has_own_faults = proof.faults == proof.original.faults
+    # The rows are reported, so they must not have the restrictions that `explore_checks` overrides.
     rows = [
-        replace(row, sizes=(sizes,)) for check in proof.original.checks for row in check.rows for sizes in row.sizes
+        replace(row, sizes=(sizes,), kept=frozenset(), without=row.without if has_own_faults else frozenset())
+        for check in proof.original.checks
+        for row in check.rows
+        for sizes in row.sizes
     ]
     size = max((size.size or SAMPLED_SIZES[-1] for size in proof.sizes), default=1)
     largest = replace(rows[0], sizes=(tuple(count or size for count in expand_size(proof.original, size)),))

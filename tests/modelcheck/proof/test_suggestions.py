@@ -131,3 +131,11 @@ def test_counted_majority_gets_advice_to_use_a_quorum():
     counted = STAGES.replace("if second:", "if second and 2 * size({self}) <= size(node):")
     assert "`quorum(voters)`" in prove(counted).to_text()
     assert "`quorum(voters)`" not in prove(STAGES).to_text()
+
+
+def test_suggestion_names_the_bounds_that_were_really_checked():
+    text = STAGES.replace("process node:", "process node:\n    durable members: set of node = founders")
+    text = text.replace("2 nodes", "3 nodes, 2 founders, without duplication")
+    output = " ".join(prove(text).to_text().split())
+    assert "3 nodes, 2 founders" in output
+    assert "without duplication" not in output
