@@ -140,13 +140,12 @@ def assemble_program(
     macros = f"#define ROW_WORDS {max(layout.row_words, 1)}\n"
     if goals is not None:
         macros += emit_definitions(emission)
+    if reduced.partial_order:
+        macros += partial_order.emit_definitions(emission)
+        model.append(read_c_source("partial_order/unfold.c"))
     program = Program(dimensions, macros, "\n\n".join(model), has_liveness=goals is not None)
     if reduced.fingerprints is not None:
         program = program.specialize(fingerprints.emit_definitions(layout.words, reduced.fingerprints))
-    if reduced.partial_order:
-        program = program.specialize(partial_order.emit_definitions(emission)).extend(
-            read_c_source("partial_order/unfold.c")
-        )
     return program
 
 

@@ -11,6 +11,7 @@ struct worker;
 
 struct model_code {
     int words, properties, covers, bounds;
+    uint64_t worker_bytes, scratch_bytes; /* the size of a worker, and of the part that only the model uses */
     const uint8_t *property_kinds;
     int **overflow_pointer;
     void (*initial)(struct worker *w);

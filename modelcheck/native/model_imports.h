@@ -20,6 +20,8 @@ static inline void switch_model_code(void)
 #define MODEL_PROPERTIES linked_model.properties
 #define MODEL_COVERS linked_model.covers
 #define MODEL_BOUNDS linked_model.bounds
+#define MODEL_WORKER_BYTES linked_model.worker_bytes
+#define MODEL_SCRATCH_BYTES linked_model.scratch_bytes
 #define model_property_kinds linked_model.property_kinds
 #define overflow_flag (*linked_model.overflow_pointer)
 #define model_initial active_code->initial

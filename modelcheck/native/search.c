@@ -821,16 +821,14 @@ API struct search *search_new(const struct options *options)
     s->workers = calloc(s->options.threads + 1, sizeof *s->workers);
     int ok = s->workers && table_open(s);
     for (uint32_t i = 0; ok && i < s->options.threads; i++) {
-        struct worker *w = s->workers[i] = calloc(1, sizeof *w);
+        struct worker *w = s->workers[i] = calloc(1, MODEL_WORKER_BYTES);
         if (!(ok = w != NULL))
             break;
         w->search = s;
         w->slots = s->slots;
         w->size = s->size;
         w->id = i;
-#ifdef MODEL_PARTIAL_ORDER
-        s->frontier_bytes += sizeof w->ahead;
-#endif
+        s->frontier_bytes += MODEL_SCRATCH_BYTES;
     }
     if (ok)
         return s;

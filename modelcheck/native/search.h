@@ -103,9 +103,18 @@ struct worker {
     struct block **full;
     uint64_t full_count, full_room;
 #ifdef MODEL_PARTIAL_ORDER
-    struct ahead ahead;
+    struct ahead ahead; /* must be last, because a separately compiled engine knows only its size */
 #endif
 };
+
+#ifndef MODEL_WORKER_BYTES
+#define MODEL_WORKER_BYTES sizeof(struct worker)
+#ifdef MODEL_PARTIAL_ORDER
+#define MODEL_SCRATCH_BYTES sizeof(struct ahead)
+#else
+#define MODEL_SCRATCH_BYTES 0
+#endif
+#endif
 
 static void worker_flush(struct worker *w);
 

@@ -1,4 +1,7 @@
-/* Expand a trace of stored states into single steps. This file is compiled after search.c. */
+/* Expand a trace of stored states into single steps. This file follows the model's code. */
+#include <stdlib.h>
+
+#define API __attribute__((visibility("default")))
 
 /* Record the steps by which an explored process reached local state `number`. */
 static void way_to_held(const struct graph *g, uint32_t number, uint64_t *rows, struct way *way)
@@ -61,7 +64,7 @@ static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t 
         detours_of(&w->ahead, p, stored);
         for (const struct end *end = w->ahead.ends, *last = end + ends_find(w, p, stored); end < last; end++) {
             successor(w, stored, p, end, found, NULL);
-            if (same_state(found, next)) {
+            if (same_words(found, next, MODEL_WORDS)) {
                 way_to_end(w, stored, p, end, way);
                 successor(w, stored, p, end, found, way);
                 return;

@@ -48,6 +48,19 @@ def switch_to(library, target):
         optimizer.poll()
 
 
+def make_build_rotator(explorer):
+    """Return a progress callback that switches the search to the next build each time it is called."""
+    later_tiers = plan_tiers(explorer.emitted.program)[1:]
+    libraries = [explorer.core, *(build.load(build.build_target(tier.target)) for tier in later_tiers)]
+
+    def rotate(_):
+        libraries.append(libraries.pop(0))
+        libraries[0].model_code_get.restype = ctypes.c_void_p
+        explorer.core.model_code_offer(ctypes.c_void_p(libraries[0].model_code_get()))
+
+    return rotate
+
+
 def search(explorer, threads=2):
     with NativeSearch(explorer, Limits(threads=threads)) as running:
         return replace(running.run(), seconds=0.0, bytes=0)
@@ -109,16 +122,24 @@ def test_every_tier_gives_the_same_outcome():
 def test_switch_during_a_search_keeps_the_counts():
     emitted = unique(emit(oracle(3, 3), Reductions()), "switch")
     explorer = compile_tiered(emitted, UNOPTIMISED)
-    libraries = [explorer.core, *(build.load(build.build_target(t.target)) for t in plan_tiers(emitted.program)[1:])]
-
-    def rotate(_):
-        libraries.append(libraries.pop(0))
-        libraries[0].model_code_get.restype = ctypes.c_void_p
-        explorer.core.model_code_offer(ctypes.c_void_p(libraries[0].model_code_get()))
-
     with NativeSearch(explorer, Limits(threads=2)) as running:
-        outcome = running.run(rotate, every=0.001)
+        outcome = running.run(make_build_rotator(explorer), every=0.001)
     assert (outcome.status, outcome.states, outcome.steps) == (Status.EXHAUSTED, 194_179, 639_858)
+
+
+def test_partial_order_reduction_uses_the_standard_engine():
+    plain, reduced = (emit(oracle(3, 2), Reductions(partial_order=is_on)).program for is_on in (False, True))
+    assert plan_tiers(reduced)[0].target == Target(reduced.model_unit, UNOPTIMISED, plain.engine_unit)
+
+
+@pytest.mark.slow
+def test_switch_during_a_reduced_search_keeps_the_outcome():
+    emitted = unique(emit(oracle(3, 4), Reductions(partial_order=True)), "reduced")
+    explorer = compile_tiered(emitted, UNOPTIMISED)
+    with NativeSearch(explorer, Limits(threads=2)) as running:
+        outcome = running.run(make_build_rotator(explorer), every=0.001)
+    assert outcome.status is Status.EXHAUSTED
+    assert replace(outcome, seconds=0.0, bytes=0) == search(compile_model(emitted))
 
 
 @pytest.mark.slow
