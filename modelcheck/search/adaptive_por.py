@@ -122,7 +122,8 @@ class ReducingSearch:
         if (trace := self._trace(hit)) is None:
             self._traces[hit] = None
             return outcome
-        plain = self._rerun_plain(watch)
+        about = f"{hit.checked.name} (violated; looking for a shorter run)"
+        plain = self._rerun_plain(None if watch is None else lambda progress: watch(replace(progress, about=about)))
         for shortest in plain.violations[:1]:
             self._traces[shortest] = self._trace(shortest)
             if self._traces[shortest] is not None:

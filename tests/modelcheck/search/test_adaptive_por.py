@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.search.adaptive_por import GIVEN_UP, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice
@@ -70,6 +70,18 @@ def test_por_trace_is_shown_if_shortest_search_is_cut_short(status: Status, monk
     assert found.reason.endswith(f"violated after {len(found.trace)} steps; a shorter counterexample may exist")
     assert [one.length for one in found.properties if one.result is Result.VIOLATED] == [None]
     assert found.outcome.status is status and not found.has_shortest_run
+
+
+def test_progress_names_a_known_violation_during_the_search_for_a_shorter_run(monkeypatch) -> None:
+    run_search, subjects = ReducingSearch._run_search, []
+
+    def report_once(self, search, watch, *arguments):
+        watch(Progress(1, 1, 1, 0))
+        return run_search(self, search, None, *arguments)
+
+    monkeypatch.setattr(ReducingSearch, "_run_search", report_once)
+    explore(WRONG, EARLY, lambda _, progress: subjects.append(progress.about))
+    assert ["violated" in subject for subject in subjects] == [False, False, True]
 
 
 def test_interrupted_trace_reconstruction_starts_no_new_search(monkeypatch: pytest.MonkeyPatch) -> None:
