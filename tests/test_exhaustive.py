@@ -25,7 +25,7 @@ DEFAULTS = {
     "spec.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
     "spec.flatten": "whatever else is written has one value, and stays as it is",
     "spec.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",
-    "modelcheck.proof.inference.pair_tokens.reduce_pair_token": "recognizes one shape of token",
+    "spec.order.decode_pair": "recognizes one shape of token",
     "modelcheck.proof.inference.small_state.State._literal": "`condition` handles all other cases",
     "modelcheck.proof.inference.small_state.State._open_in": "the default treats all variables as open",
     "modelcheck.proof.inference.small_state.State.among_the_nearest": "looks at leading quantifiers alone",

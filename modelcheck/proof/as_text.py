@@ -259,10 +259,8 @@ def _find_counted_majority(protocol: Protocol) -> int | None:
     """Return the line at which a handler or the leader condition compares a number with the number of processes."""
     code = protocol.handlers, protocol.procedures, protocol.leader and protocol.leader.condition
     for comparison in (node for node in walk_nodes(code) if isinstance(node, Compare)):
-        for node in walk_nodes(comparison):
-            match node:
-                case Size(Everyone()):
-                    return comparison.span.line
+        if any(isinstance(node, Size) and isinstance(node.set, Everyone) for node in walk_nodes(comparison)):
+            return comparison.span.line
     return None
 
 
