@@ -177,7 +177,7 @@ def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
 
 
 def _list_open_obligations(part: Proof) -> Iterator[str]:
-    """Describe each open obligation once, under the sizes at which it is open."""
+    """Describe each open obligation once, with the sizes at which it is open."""
     sizes_by_problem: dict[tuple[str, str, str], list[str]] = {}
     for size in part.sizes:
         for obligation in size.answers:
@@ -211,7 +211,7 @@ def _describe_row(protocol: Protocol, row: Row) -> str:
 def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator[str]:
     checked = "; ".join(dict.fromkeys(_describe_row(protocol, row) for row in suggestion.checked_rows))
     evidence = (
-        "The text below excludes the starting state in the chart. It is not proved, and may need further clauses. "
+        "The invariant below excludes the starting state in the chart. It is not proved, and may need more clauses. "
         f"It holds in every reachable state with {checked}."
     )
     if not suggestion.covers_all_checks:

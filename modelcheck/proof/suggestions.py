@@ -109,12 +109,19 @@ def check_clauses(
     Clauses about messages disable reductions. If that keeps every check from finishing, smaller bounds are tried.
     Many clauses hold only for small quorums, so the first check is also run at the largest size of the proof.
     """
+    from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL  # The search engines are slow to import.
+
     extended = replace(proof, original=append_clauses(proof.original, clauses))
     names = frozenset(clause.name for clause in clauses)
     has_own_faults = proof.faults == proof.original.faults
-    # The rows are reported, so they must not have the restrictions that `explore_checks` overrides.
+    # The rows are reported, so they must state the bounds and faults that `explore_checks` really uses.
     rows = [
-        replace(row, sizes=(sizes,), kept=frozenset(), without=row.without if has_own_faults else frozenset())
+        replace(
+            row,
+            sizes=(sizes,),
+            channel=None if proof.network.is_growing_set else row.channel or DEFAULT_CHANNEL,
+            without=row.without if has_own_faults else frozenset(),
+        )
         for check in proof.original.checks
         for row in check.rows
         for sizes in row.sizes

@@ -139,3 +139,7 @@ def test_suggestion_names_the_bounds_that_were_really_checked():
     output = " ".join(prove(text).to_text().split())
     assert "3 nodes, 2 founders" in output
     assert "without duplication" not in output
+
+
+def test_suggestion_names_the_default_channel_bound():
+    assert "2 nodes, channel <= 2" in " ".join(prove(f"{STAGES}network: loss\n").to_text().split())
