@@ -59,7 +59,7 @@ class Attempts:
 
     Attributes:
         best: The latest of the proofs that cover the most sizes.
-        unfinished: The same among the proofs that were still in progress, for when the time runs out.
+        unfinished: The best intermediate result, which is reported if the time runs out during a proof.
         explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
         limits: A description of each limit that kept a search from considering the whole spec.
     """

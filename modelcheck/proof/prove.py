@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
 
@@ -208,21 +209,18 @@ def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...], own: Proof
     if best := max(filter(None, (*informative, own)), key=count_proved_sizes, default=None):
         return replace(best, was_out_of_time=True)
     sizes = list_unfinished_sizes(protocol, wanted, assumptions)
-    # One fixed size shows where the clauses fail, and takes a fraction of the time.
-    smallest = min(wanted.sizes, key=lambda size: size or math.inf)
-    try:
-        with enforce_deadline(wanted.until.extend(max(GRACE_SECONDS + FALLBACK_SECONDS, wanted.overtime_seconds))):
-            proof = _prove_with_own_clauses(protocol, replace(wanted, sizes=(smallest,)), assumptions, notify, known)
-            if _is_refuted(proof.sizes[0]):
-                proof = replace(proof, sizes=tuple(proof.sizes[0] if size.size == smallest else size for size in sizes))
-            else:
-                proof = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
-            return replace(proof, was_out_of_time=True)
-    except DeadlineExceededError:
-        unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
-        network, faults, without = assumptions.network, assumptions.faults, assumptions.without
-        proof = Proof(protocol, protocol, (), (), sizes, z3_version(), network, faults, unproved, without)
-        return replace(proof, was_out_of_time=True)
+    unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
+    network, faults, without = assumptions.network, assumptions.faults, assumptions.without
+    proof = Proof(protocol, protocol, (), (), sizes, z3_version(), network, faults, unproved, without)
+    deadline = wanted.until.extend(max(GRACE_SECONDS + FALLBACK_SECONDS, wanted.overtime_seconds))
+    with suppress(DeadlineExceededError), enforce_deadline(deadline):
+        # One fixed size shows where the clauses fail, and takes a fraction of the time.
+        smallest = min(wanted.sizes, key=lambda size: size or math.inf)
+        trial = _prove_with_own_clauses(protocol, replace(wanted, sizes=(smallest,)), assumptions, notify, known)
+        proof = replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in sizes))
+        if len(sizes) > 1 and not _is_refuted(trial.sizes[0]):
+            proof = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
+    return replace(proof, was_out_of_time=True)
 
 
 def _is_refuted(size: SizeProof) -> bool:

@@ -122,3 +122,25 @@ def test_search_without_a_candidate_shows_where_the_smallest_size_fails(monkeypa
     general, fixed = prove(api.parse(STAGES), ProofOptions((None, 2)), lambda _: None).sizes
     assert general.refused
     assert "sat" in {result.answer for result in fixed.answers}
+
+
+def test_smallest_size_stays_proved_if_the_fallback_runs_out_of_time(monkeypatch):
+    def run_out_of_time(*_):
+        raise DeadlineExceededError
+
+    def prove_fixed_size(ask, size, *arguments, prove_size=discharge.prove_size):
+        return (prove_size if size.size else run_out_of_time)(ask, size, *arguments)
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", run_out_of_time)
+    monkeypatch.setattr(discharge, "prove_size", prove_fixed_size)
+    spec = api.parse(STAGES + "safety ordered: second implies first\n")
+    assert [size.proved for size in prove(spec, ProofOptions((2, None)), lambda _: None).sizes] == [True, False]
+
+
+def test_given_clauses_are_preferred_to_a_worse_inferred_invariant(monkeypatch):
+    def propose(attempts):
+        return attempts.prove(ProposedInvariant((), ("in_order",)), attempts.assumptions, 60.0)
+
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove._run_searches", propose)
+    spec = api.parse(STAGES + "invariant ordered: second implies first\ninvariant few: size(node) <= 4\n")
+    assert [size.proved for size in prove(spec, ProofOptions((3, 5)), lambda _: None).sizes] == [True, False]
