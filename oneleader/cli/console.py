@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import re
@@ -73,7 +74,13 @@ def print_styled(text: Text, stream: TextIO, end: str = "") -> None:
 
 def print_note(line: str) -> None:
     """Print a line of progress or a remark on standard error."""
-    print(f"oneleader: {line}", file=sys.stderr, flush=True)
+    try:
+        print(f"oneleader: {line}", file=sys.stderr, flush=True)
+    except OSError as error:
+        if error.errno != errno.ENOSPC:
+            raise
+        # Discard the rest of the log. An uncaught error would exit with status 1, which means "violated".
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
 
 
 def print_verdict(lines: Iterable[str]) -> None:
