@@ -44,7 +44,7 @@ def test_instances_support_defaults_replace_and_pickle() -> None:
 def test_fields_cannot_be_changed() -> None:
     point = Point(1)
     with pytest.raises(FrozenInstanceError):
-        point.x = 2  # type: ignore[misc]
+        point.x = 2
     with pytest.raises(FrozenInstanceError):
         del point.x
 
