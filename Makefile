@@ -5,8 +5,13 @@ BIN    := $(VENV)/bin
 TOOLS  := build/tools
 PIP    := $(BIN)/python -m pip --disable-pip-version-check install --constraint constraints.txt
 
+# On a terminal, print a dot every second until the shell that runs the recipe line exits.
+progress = if [ -t 1 ]; then (while sleep 1 && kill -0 $$$$ 2>/dev/null; do printf .; done) & \
+    trap "kill $$! 2>/dev/null; echo" EXIT; fi
+
 # The output of pip is shown only if it fails.
-install = $(PIP) --editable $(1) >$(VENV)/install.log 2>&1 || { cat $(VENV)/install.log >&2; exit 1; }
+install = $(progress); $(PIP) --editable $(1) >$(VENV)/install.log 2>&1 \
+    || { cat $(VENV)/install.log >&2; exit 1; }
 
 # Separate stamp files for the runtime dependencies, the development dependencies, and Ray, which is large.
 RUNTIME := $(VENV)/.installed
@@ -28,7 +33,8 @@ help: ## list the targets
 $(VENV)/bin/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
 	    || { echo "oneleader needs Python 3.11 or newer; say which with: make PYTHON=python3.11" >&2; exit 1; }
-	@$(PYTHON) -m venv $(VENV) \
+	@echo "Creating a virtual environment in $(VENV)/"
+	@$(progress); $(PYTHON) -m venv $(VENV) \
 	    || { rm -rf $(VENV); echo "$(PYTHON) cannot make a virtual environment (on Debian: apt install python3-venv)" >&2; exit 1; }
 
 # Most modules of the dependencies are never imported, so compiling them all would double the installation time.
