@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
+from itertools import chain
 from typing import assert_never
 
 from oneleader.spec.diagnostics import Diagnostic
@@ -59,8 +60,25 @@ def find_warnings(protocol: Protocol) -> Iterator[Diagnostic]:
         )
 
 
+_MAX_CACHED_WALKS = 2048
+_walks_by_id: dict[int, tuple[object, ...]] = {}
+"""Recent results of `walk_nodes`. Each contains its root, so no other object can have that `id`."""
+
+
 def walk_nodes(whole: object) -> Iterator[object]:
-    """Yield `whole` and all tuples and dataclass nodes in it, in preorder."""
+    """Yield `whole` and all tuples and dataclass nodes in it, in preorder. The nodes must be immutable."""
+    if isinstance(whole, tuple):
+        return chain((whole,), *map(walk_nodes, whole))
+    # The analyses walk the same handlers and properties for every model. Hashing a node would cost as much as a walk.
+    nodes = _walks_by_id.get(id(whole))
+    if nodes is None:
+        if len(_walks_by_id) >= _MAX_CACHED_WALKS:
+            _walks_by_id.clear()
+        nodes = _walks_by_id[id(whole)] = tuple(_iter_nodes(whole))
+    return iter(nodes)
+
+
+def _iter_nodes(whole: object) -> Iterator[object]:
     stack = [whole]
     while stack:
         part = stack.pop()
