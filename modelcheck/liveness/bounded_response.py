@@ -39,7 +39,6 @@ from oneleader.modelcheck.liveness.packed_graph import (
     SearchStoppedError,
     compile_with_goals,
     compute_liveness_reductions,
-    goals_of,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
@@ -51,6 +50,7 @@ from oneleader.modelcheck.liveness.reference_recovers import (
     with_faulty_phase_bounds,
 )
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.engine import Words
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError, follow_path

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator
-from dataclasses import replace
+from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
@@ -47,7 +46,7 @@ def check_liveness(
     native: bool,
     keeping: CheckpointSettings | None = None,
     watch: Watch | None = None,
-    before: Callable[[Model], None] | None = None,
+    before: Callable[[], None] | None = None,
     prover: RecoveryProver | None = None,
     is_large: bool = False,
     has_short_searches: bool = False,
@@ -63,8 +62,7 @@ def check_liveness(
         native: Whether to try the compiled engine before the reference semantics.
         keeping: The directory from which undecided properties resume.
         watch: A progress callback.
-        before: Called before the first proof and before the first search, with a model that has only the properties
-            that are known to need a search. Interrupting it interrupts the first property.
+        before: Called before the first property. Interrupting it interrupts that property.
         prover: Tried before the search if the model `is_large`, and otherwise only if the search leaves a question
             open.
         is_large: Whether proving a `recovers` is probably quicker than searching its graph.
@@ -76,8 +74,6 @@ def check_liveness(
 
     def prove_early(prover: RecoveryProver) -> None:
         recovers = [claim for claim in claims if _is_plain_recovers(claim)]
-        if before is not None:  # The other properties can be compiled during the proofs.
-            before(_omit_properties(model, [claim.name for claim in recovers]))
         leads_to = next((claim for claim in claims if claim.kind is PropertyKind.LEADS_TO), None)
         may_overlap = has_short_searches and native and keeping is None and _can_use_second_process(limits)
         if recovers and leads_to is not None and may_overlap:
@@ -95,10 +91,10 @@ def check_liveness(
         cache_key = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
         tape, failures = None, list[str]()
         try:
+            if index == 0 and before is not None:
+                before()
             if index == 0 and prover is not None and is_large:
                 prove_early(prover)
-            if index == 0 and before is not None:
-                before(_omit_properties(model, known))
             tape = None if keeping is None else keeping.folder / (digest(cache_key)[:32] + SUFFIX)
             with (
                 checkpoint_graphs(tape, limits.seconds, failures.append),
@@ -141,11 +137,6 @@ def _can_use_second_process(limits: Limits) -> bool:
     others = (thread for thread in threading.enumerate() if thread is not threading.current_thread())
     is_alone = all(thread.daemon for thread in others)  # The searches and the status line use daemon threads.
     return limits.threads > 1 and is_alone and not limits.seconds and not is_keeping()
-
-
-def _omit_properties(model: Model, names: Collection[str]) -> Model:
-    remaining = tuple(claim for claim in model.protocol.properties if claim.name not in names)
-    return replace(model, protocol=replace(model.protocol, properties=remaining))
 
 
 def _has_open_question(result: RecoversResult) -> bool:

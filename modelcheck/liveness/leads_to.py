@@ -71,7 +71,6 @@ from oneleader.modelcheck.liveness.packed_graph import (
     SearchStoppedError,
     compile_with_goals,
     compute_liveness_reductions,
-    goals_of,
     open_graph,
 )
 from oneleader.modelcheck.liveness.permanent_crash import (
@@ -83,6 +82,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.timelock import needs_nobody
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.handlers import name_bounds
 from oneleader.modelcheck.native.labels import (
     TICK,
@@ -203,7 +203,8 @@ def _search(
     start_time = time.monotonic()
     fairness = model.protocol.fairness or NOTHING
     whole = prepare_leads_to_model(model, claim, more)
-    of = compile_with_goals(whole, goals_of(claim), compute_liveness_reductions(whole, kept | {SYMMETRY}, limits))
+    reductions = compute_liveness_reductions(whole, kept | {SYMMETRY}, limits)
+    of = compile_with_goals(whole, goals_of(claim), reductions, model.protocol)
     levelling = leaving and not is_read(whole, of.explorer.reductions.epochs)
     layout, clocks = of.explorer.emitted.layout, whole.protocol.clocks
     promises = build_fairness_sets(layout, of.explorer.reductions.epochs, fairness)

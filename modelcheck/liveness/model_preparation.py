@@ -15,18 +15,13 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import Apply, Bound, Expression, Fault, FaultKind, LeaderQuantification, Property, Protocol
+from oneleader.spec.protocol import Apply, Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
 
 EXTRA_LINK_CAPACITY = 1
 """The amount by which link bounds are raised for a `leads_to` after faults stop."""
 
 LEADS_TO_REDUCTIONS = frozenset((DEAD_MESSAGES, ALWAYS_ARMED, REBASED))
 """The reductions that preserve the label of each step, to which fairness assumptions refer."""
-
-
-def expressions_of(claim: Property) -> tuple[Expression, ...]:
-    """Return a property's condition and, for a `leads_to`, its goal."""
-    return (claim.expression,) if claim.then is None else (claim.expression, claim.then)
 
 
 def prepare_model(model: Model, claim: Property, more: int, *, may_be_down: bool = False) -> Model:

@@ -10,21 +10,21 @@ from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_
 from dataclasses import field
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
+from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.checkpoint import attach, is_taped
-from oneleader.modelcheck.liveness.model_preparation import expressions_of
+from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS, prepare_leads_to_model
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
-from oneleader.modelcheck.native.emit import emit, emit_shared
-from oneleader.modelcheck.native.emit_context import Goals, LivenessCheck
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
-from oneleader.modelcheck.native.precompile import is_prepared, prepare, take_prepared
-from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_tier
+from oneleader.modelcheck.native.precompile import prepare, take_prepared
+from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_specialized
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, Protocol
 
 NO_STATE = 2**32 - 1
 APART, PROMPT = 1, 2
@@ -100,10 +100,6 @@ class CompiledModel:
         return frozenset(name for i, name in enumerate(self.explorer.emitted.bounds.names) if flags >> i & 1)
 
 
-def goals_of(claim: Property) -> Goals:
-    return Goals(expressions_of(claim), claim.about)
-
-
 def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits: Limits) -> Reductions:
     """Return those of the wanted reductions that can be computed within the time limit.
 
@@ -112,31 +108,28 @@ def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits:
     return take_prepared(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
 
 
-def prepare_liveness_check(model: Model, claim: Property, wanted: frozenset[str]) -> LivenessCheck:
-    """Do the work of a later `compute_liveness_reductions` without a time limit, and return the resulting check."""
-    reductions = prepare(
-        ("liveness reductions", (model, wanted, 0.0)), lambda: compute_liveness_reductions(model, wanted, Limits())
-    )
-    return LivenessCheck(model, reductions, goals_of(claim))
+def precompile_leads_to(model: Model, claim: Property) -> None:
+    """Run the analyses for the first search of a `leads_to` without a time limit, and start an optimized build.
+
+    Raises CompilerNotFoundError or UnsupportedModelError.
+    """
+    prepared = prepare_leads_to_model(model, claim)
+    request = prepared, LEADS_TO_REDUCTIONS | {SYMMETRY}, 0.0
+    reductions = prepare(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
+    precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program)
 
 
-def precompile_checks(checks: Sequence[LivenessCheck], *, expect_long_search: bool) -> None:
-    """Start the build that `compile_with_goals` will need for checks that can share a program.
+def compile_with_goals(
+    model: Model, goals: Goals, reductions: Reductions, spec: Protocol | None = None
+) -> CompiledModel:
+    """Compile a prepared model. If `spec` is the protocol before its preparation, their searches share a library.
 
-    Raises UnsupportedModelError or CompilerNotFoundError."""
-    new_checks = [check for check in checks if not is_prepared(check)]
-    new_sources = iter(emit_shared(new_checks) if new_checks else ())
-    programs = dict.fromkeys(prepare(check, new_sources.__next__).program for check in checks)
-    for program in programs:
-        precompile_tier(plan_tiers(program, QUICKLY_COMPILED), expect_long_search=expect_long_search)
-
-
-def compile_with_goals(model: Model, goals: Goals, reductions: Reductions) -> CompiledModel:
-    """Compile a prepared model. Raises UnsupportedModelError, CompilerNotFoundError or CompilationError."""
-    emitted = take_prepared(LivenessCheck(model, reductions, goals), lambda: emit(model, reductions, goals))
+    Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
+    """
+    emitted = emit(model, reductions, goals, spec)
     library, optimizer = load_tiered(plan_tiers(emitted.program, QUICKLY_COMPILED))
     words = POINTER(c_uint64)
-    library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int, ctypes.c_int]
+    library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int]
     library.graph_new.restype = c_void_p
     library.graph_leave.argtypes, library.graph_leave.restype = [c_void_p, ctypes.c_int], None
     for name in ("free", "cancel", "lose_messages"):
@@ -337,7 +330,7 @@ def open_graph(
     """
     options = SearchOptions(limits.memory_bytes, limits.seconds, 1, 0, 0, 0)
     mode = REBASE_DROPPING_STALE if drop_stale else int(rebasing)
-    handle = c_void_p(of.core.graph_new(byref(options), of.explorer.emitted.property_index, int(symmetric), mode))
+    handle = c_void_p(of.core.graph_new(byref(options), int(symmetric), mode))
     if handle.value is None:
         raise MemoryError("not enough memory to start the search")
     try:

@@ -39,7 +39,6 @@ from oneleader.modelcheck.liveness.packed_graph import (
     SearchStoppedError,
     compile_with_goals,
     compute_liveness_reductions,
-    goals_of,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
@@ -48,6 +47,7 @@ from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_lin
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
@@ -200,7 +200,8 @@ def _check_natively(
     """Check the property with the native engine, or return None if the model cannot be compiled."""
     (claim,) = prepared.protocol.properties
     try:
-        of = compile_with_goals(prepared, goals_of(claim), compute_liveness_reductions(prepared, wanted, limits))
+        reductions = compute_liveness_reductions(prepared, wanted, limits)
+        of = compile_with_goals(prepared, goals_of(claim), reductions, model.protocol)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
         return None
     symmetric = of.explorer.reductions.symmetry

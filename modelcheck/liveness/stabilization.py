@@ -44,7 +44,6 @@ from oneleader.modelcheck.liveness.packed_graph import (
     SearchStoppedError,
     compile_with_goals,
     compute_liveness_reductions,
-    goals_of,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
@@ -59,6 +58,7 @@ from oneleader.modelcheck.liveness.stays_outcome import (
     describe_flapping,
 )
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.labels import TICK, Action, ActionKind, list_actions
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model

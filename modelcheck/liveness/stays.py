@@ -34,7 +34,6 @@ from oneleader.modelcheck.liveness.packed_graph import (
     SearchStoppedError,
     compile_with_goals,
     compute_liveness_reductions,
-    goals_of,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import WRONG, Phase
@@ -49,6 +48,7 @@ from oneleader.modelcheck.liveness.stays_outcome import (
     describe_lost_condition,
 )
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor

@@ -65,7 +65,7 @@ static int late_expand(struct late *l, int phase, uint64_t harmless, uint64_t *b
         if (!reserve(g, &l->first, &l->first_room, number + 2, sizeof *l->first))
             return 0;
         l->first[number] = l->first[number + 1] = l->count;
-        if (holds(g, source, 0)) {
+        if (holds(source, 0)) {
             g->flags[number] |= GOOD | COMES;
             continue;
         }

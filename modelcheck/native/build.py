@@ -201,23 +201,29 @@ def find_built(target: Target) -> Path | None:
     return None
 
 
-def load(path: Path) -> ctypes.CDLL:
-    """Load a library for use by the current thread. Raises CompilationError.
+def load(path: Path, parameters: bytes = b"") -> ctypes.CDLL:
+    """Load a library for use by the current thread, and pass it any run-time parameters. Raises CompilationError.
 
-    A library keeps the modes of its search in global variables, so each further thread gets its own copy."""
+    A library stores its parameters and the modes of its search in global variables, so each set of parameters and each
+    further thread gets its own copy."""
     thread_id = get_ident()
     try:
-        if _owner_threads.setdefault(path, thread_id) == thread_id:
+        if not parameters and _owner_threads.setdefault(path, thread_id) == thread_id:
             return ctypes.CDLL(str(path))
-        return _load_copy(path, thread_id)
+        return _load_copy(path, thread_id, parameters)[0]
     except OSError as problem:  # a cross-compiler, or a file system that is mounted noexec
         raise CompilationError(f"the compiled model cannot be loaded: {problem}") from problem
 
 
 @cache
-def _load_copy(path: Path, thread_id: int) -> ctypes.CDLL:
+def _load_copy(path: Path, thread_id: int, parameters: bytes) -> tuple[ctypes.CDLL, object]:
+    """Return a copy of a library and the memory of its parameters, which must live as long as the library."""
     with scratch_directory(writable_cache()) as scratch:
-        return ctypes.CDLL(str(shutil.copy(path, scratch / f"{thread_id}-{path.name}")))
+        library = ctypes.CDLL(str(shutil.copy(path, scratch / f"{thread_id}-{path.name}")))
+    memory = (ctypes.c_int64 * (len(parameters) // ctypes.sizeof(ctypes.c_int64))).from_buffer_copy(parameters)
+    if parameters:
+        library.model_configure(memory)
+    return library, memory
 
 
 def _try_compilers(target: Target) -> Steps:

@@ -4,10 +4,10 @@ static void least_order(const uint64_t *rows, int i, const uint64_t *sign, const
     while (i < $PROCESS_COUNT && (!is_symmetric[i] || $IS_LAST_OF_TYPE || sign[i] != sign[i + 1] || refined[i] != refined[i + 1]))
         i++;
     if (i >= $PROCESS_COUNT) {
-        uint64_t whole[ROW_WORDS];
-        memcpy(whole, rows, sizeof whole);
+        uint64_t whole[ROW_CAPACITY];
+        memcpy(whole, rows, ROW_BYTES);
 $NORMALIZE_WHOLE        if (rows_less(whole, best))
-            memcpy(best, whole, sizeof whole);
+            memcpy(best, whole, ROW_BYTES);
         return;
     }
     least_order(rows, i + 1, sign, refined, best);
@@ -23,9 +23,9 @@ $SORT_BY_SIGNATURE
 $SORT_BY_REFINED_SIGNATURE
     }
     if (tied) {
-        uint64_t best[ROW_WORDS];
-        memset(best, 0xff, sizeof best);
+        uint64_t best[ROW_CAPACITY];
+        memset(best, 0xff, ROW_BYTES);
         least_order(rows, 0, sign, refined, best);
-        memcpy(rows, best, sizeof best);
+        memcpy(rows, best, ROW_BYTES);
     }
 $NORMALIZE_ROWS}

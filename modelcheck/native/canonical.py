@@ -10,6 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.native.rows import (
+    emit_row_address,
+)
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.native.symmetry import emit_exchanges, emit_signatures, symmetric_kinds
@@ -61,7 +64,7 @@ def _get_first_process(layout: Layout, kind: int) -> int:
 
 
 def _emit_row(layout: Layout, kind: int, process: str) -> str:
-    return f"rows + {layout.offsets[kind]} + {process} * {layout.rows[kind].words}"
+    return emit_row_address(layout, kind, process, "rows")
 
 
 def _emit_signature_loop(layout: Layout, kind: int) -> str:
@@ -75,10 +78,15 @@ def _emit_signature_loop(layout: Layout, kind: int) -> str:
 
 
 def _emit_refinement_loop(layout: Layout, kind: int, symmetric: Sequence[int]) -> Iterator[str]:
-    """Yield a C loop that hashes the relations of each process of a type to all other processes."""
+    """Yield a C loop that hashes the relations of each tied process of a type to all other processes.
+
+    The processes are already sorted by signature, so tied ones are adjacent.
+    """
     sizes = layout.model.sizes
     name, row = _get_name(layout, kind), _emit_row(layout, kind, "i")
     yield f"    for (uint64_t i = 0; i < {sizes[kind]}; i++) {{"
+    yield f"        const uint64_t *const own = sign + {_get_first_process(layout, kind)} + i;"
+    yield f"        if (!(i > 0 && own[-1] == *own) && !(i + 1 < {sizes[kind]} && own[1] == *own)) continue;"
     yield "        uint64_t sum = 0;"
     for other in range(len(sizes)):
         other_name, other_row = _get_name(layout, other), _emit_row(layout, other, "j")

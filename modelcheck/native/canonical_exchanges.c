@@ -2,10 +2,10 @@
         for (int j = i + 1; j < $END; j++) {
             if (sign[j] != sign[i] || refined[j] != refined[i])
                 break;
-            uint64_t other[ROW_WORDS];
-            memcpy(other, rows, sizeof other);
+            uint64_t other[ROW_CAPACITY];
+            memcpy(other, rows, ROW_BYTES);
             exchange_$KIND(other, (uint32_t)(i - $FIRST), (uint32_t)(j - $FIRST));
-            if (memcmp(other, rows, sizeof other))
+            if (memcmp(other, rows, ROW_BYTES))
                 least_order(other, i + 1, sign, refined, best);
         }
     }

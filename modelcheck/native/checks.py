@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.property_visibility import compute_read_set
-from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.expressions import Context, emit_expression
-from oneleader.modelcheck.native.property_switch import emit_property_switch
+from oneleader.modelcheck.native.parameters import emit_capacity, emit_if, emit_number, emit_table
 from oneleader.modelcheck.native.reduce import compute_dead_message_masks
-from oneleader.modelcheck.native.rows import block_masks, emit_mask
+from oneleader.modelcheck.native.rows import (
+    block_masks,
+    emit_mask_loop,
+    emit_set_bit,
+    emit_word_loop,
+    merge_masks,
+)
+from oneleader.modelcheck.native.state_layout import Block, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec.lint import reads, reads_of_step, walk_nodes
@@ -19,36 +25,37 @@ from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import MessageQuantification, ProcessKind
 from oneleader.spec.types import SetType, Type
 
+_DROP_IF_LEAVING = "    if (model_leaving)\n        drop_what_goes_nowhere(rows);\n"
+_WITNESS, _VIOLATED_STATE, _VIOLATED_STEP = range(3)
+"""As in `enum property_kind`."""
+
 
 def emit_commit_functions(e: EmitContext) -> Iterator[str]:
     """Yield the C functions that end every step: update the history, check step properties, canonicalize and pack."""
-    leaving = _leaving(e)
     step_checks = [
-        _emit_step_check(e, number, item)
-        for number, item in enumerate(e.properties)
-        if item.in_step and item.declared is not None
+        _emit_property_check(e, item) for item in e.compiled_properties if item.in_step and item.declared is not None
     ]
     yield (
         "/* Record a transition between two states, given as rows. If `seen`, it may be visible to properties. */\n"
         "static inline void finish(struct worker *w, const uint64_t *from, uint64_t *rows, uint32_t step, int seen)\n"
-        "{\n" + "\n".join(step_checks) + f"\n    uint64_t state[MODEL_WORDS];\n{leaving}"
+        "{\n" + "\n".join(step_checks) + f"\n    uint64_t state[STATE_CAPACITY];\n{_DROP_IF_LEAVING}"
         "    rebase(rows);\n    canonical(rows);\n    pack(rows, state);\n"
         "    (void)from;\n    emit(w, state, step, seen);\n}"
     )
     for index, kind in enumerate(e.model.protocol.kinds):
-        words = e.layout.rows[index].words
+        words, capacity = emit_number(e.layout.rows[index].words), emit_capacity(e.layout.rows[index].words)
         own_row = e.row(index, "me", "{}")
         yield (
             f"/* The part of `commit_{kind.name}` for a step that changes the state. */\n"
             f"static __attribute__((noinline)) void change_{kind.name}(struct worker *w, const uint64_t *from, "
             f"const uint64_t *base,\n    int64_t me, const uint64_t *y, uint32_t step)\n{{\n"
-            f"    uint64_t rows[ROW_WORDS];\n"
-            f"    memcpy(rows, base, sizeof rows);\n"
+            f"    uint64_t rows[ROW_CAPACITY];\n"
+            f"    memcpy(rows, base, ROW_BYTES);\n"
             f"    copy_words({own_row.format('rows')}, y, {words});\n"
             + _emit_record_leader(e, index, kind)
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
             f"    settle_{kind.name}({own_row.format('rows')});\n"
-            + ("    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n" if e.goals is not None else "")
+            "    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n"
             + (
                 "    (void)step;\n    step_ahead(w, rows);\n}"
                 if e.reductions.partial_order
@@ -62,28 +69,21 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
             f"    cover(w, taken);\n"
             f"    if (same_words(y, {own_row.format('from')}, {words}) && (base == from || step == FAULT))\n"
             f"        return;\n"
-            f"    uint64_t row[{max(words, 1)}]; /* copied so that `y` can stay in registers */\n"
+            f"    uint64_t row[{capacity}]; /* copied so that `y` can stay in registers */\n"
             f"    copy_words(row, y, {words});\n    change_{kind.name}(w, from, base, me, row, step);\n}}"
         )
 
 
 def _emit_finish_call(e: EmitContext, index: int) -> str:
-    forget = emit_property_switch([_forget(e, index, reductions) for reductions in e.reductions_by_property])
+    forget = _emit_forget_call(e, index)
     return f"    const int seen = {_emit_seen(e, index)};\n{forget}    finish(w, from, rows, step, seen);\n}}"
 
 
-def _leaving(e: EmitContext) -> str:
-    return "    if (model_leaving)\n        drop_what_goes_nowhere(rows);\n" if e.goals is not None else ""
-
-
-def _emit_differs(row: str, masks: Iterable[tuple[int, int]]) -> str:
+def _emit_differs(row: str, masks: Mapping[int, int]) -> str:
     """Return a C condition that tests whether a row's masked bits differ between `rows` and `from`."""
-    tests = [
-        f"((({row.format('rows')}[{word}] ^ {row.format('from')}[{word}]) & UINT64_C({hex(bits)})) != 0)"
-        for word, bits in masks
-        if bits
-    ]
-    return f"({' || '.join(tests) or '0'})"
+    after, before = row.format("rows"), row.format("from")
+    loop = emit_mask_loop(masks, lambda word, bits: f"changed |= ({after}[{word}] ^ {before}[{word}]) & {bits};")
+    return f"({{ uint64_t changed = 0; {loop} changed != 0; }})"
 
 
 def read_masks(e: EmitContext, kind: str, name: str) -> dict[int, int]:
@@ -106,11 +106,11 @@ def _emit_seen(e: EmitContext, index: int) -> str:
     """Return a C condition that tests whether a step of process `me` may be visible to state properties."""
     differs = _emit_differs(e.row(index, "me", "{}"), _visible_masks(e, index))
     # Delivering a message over a link also changes the sender's row.
-    sees_delivery = find_observed_messages(e) and not e.model.network.is_growing_set
-    return f"base != from || {differs}" if sees_delivery else differs
+    sees_delivery = bool(find_observed_messages(e)) and not e.model.network.is_growing_set
+    return f"({emit_number(sees_delivery)} && base != from) || {differs}"
 
 
-def _visible_masks(e: EmitContext, index: int) -> list[tuple[int, int]]:
+def _visible_masks(e: EmitContext, index: int) -> dict[int, int]:
     """Return the masks, by word, of the row bits that any state property reads.
 
     A step that leaves these bits unchanged needs no check, because any violation would already have been found in the
@@ -118,7 +118,6 @@ def _visible_masks(e: EmitContext, index: int) -> list[tuple[int, int]]:
     """
     protocol = e.model.protocol
     kind = protocol.kinds[index].name
-    masks = [0] * e.layout.rows[index].words
     roots: list[object] = [item.declared for item in e.properties if not item.in_step]
     if None in roots:
         roots += [protocol.leader, *(d for d in protocol.definitions if d.name.partition(":")[0] == "quorum")]
@@ -128,59 +127,66 @@ def _visible_masks(e: EmitContext, index: int) -> list[tuple[int, int]]:
         if message.sender == kind:
             always |= {f"sent_{message.name}", f"link_{message.receiver}"}
     parts += [block_masks(block) for name, block in e.layout.rows[index].blocks.items() if name in always]
-    for word, bits in (item for part in parts for item in part.items()):
-        masks[word] |= bits
-    return list(enumerate(masks))
+    return dict(sorted(merge_masks(parts).items()))
 
 
-def _forget(e: EmitContext, index: int, reductions: Reductions) -> str:
+def _emit_forget_call(e: EmitContext, index: int) -> str:
     """Return C code that drops dead messages if the step may have changed which ones are dead.
 
     That happens only if the acting process sent a message, or changed a variable that the analysis depends on.
     """
     row = e.row(index, "me", "{}")
-    masks = [
-        word_mask for word_mask in enumerate(compute_dead_message_masks(e.layout, reductions, index)) if word_mask[1]
-    ]
-    return f"    if {_emit_differs(row, masks)}\n        forget(rows);\n" if masks else ""
+    masks = dict(enumerate(compute_dead_message_masks(e.layout, e.reductions, index)))
+    return f"    if ({_emit_differs(row, masks)})\n        forget(rows);\n"
 
 
 def _emit_record_leader(e: EmitContext, index: int, kind: ProcessKind) -> str:
-    leader = e.model.protocol.leader
+    leader = e.protocol.leader
     if leader is None or leader.kind != kind.name:
         return ""
     context = replace(e.context("rows"), kind=kind.name)
-    led = e.layout.rows[index].blocks["led"]
+    led = e.layout.rows[index].get_block("led")
     row = e.row(index, "me", "rows")
     up = f"{kind.name}___up({row})"
     # An election counts as new relative to the history before stabilization, so the history is frozen afterwards.
     faulty = "model_phase == FAULTY && " if e.goals is not None and e.goals.elects else ""
-    return (
+    return emit_if(
+        led.count > 0,
         f"    if ({faulty}{up} && {emit_expression(leader.condition, context)}) {{\n"
         f"        const int64_t token = {emit_expression(leader.token, context)};\n"
-        f"        if (token >= 0 && token <= {e.model.caps.token})\n"
-        f"            set_bit({row}, {led.word}, {led.shift}, {led.per_word}, token);\n    }}\n"
+        f"        if (token >= 0 && token < {emit_number(led.count)})\n"
+        f"            {emit_set_bit(led, row, 'token')}\n    }}\n",
     )
 
 
-def _emit_step_check(e: EmitContext, number: int, item: CheckedProperty) -> str:
-    """Return C code that checks a step property on the steps that change its read set."""
-    assert item.declared is not None
-    tests = []
-    for kind, name in sorted(reads_of_step(e.model.protocol, item.declared)):
-        index = e.model.kind_index[kind]
-        masks = read_masks(e, kind, name)
-        tests += [
-            _emit_differs(e.row(index, str(i), "{}"), masks.items()) for i in range(e.model.sizes[index]) if masks
-        ]
-    if not tests:
+def _emit_property_check(e: EmitContext, item: CheckedProperty) -> str:
+    """Return C code that checks a property if it is selected."""
+    is_selected = item in e.properties
+    number = emit_number(e.properties.index(item) if is_selected else 0)
+    report = f"found_in_step(w, {number})" if item.in_step else f"found_in_state(w, {number}, state)"
+    try:
+        test = f"    if ({is_found(e, item)}) {report};"
+    except UnsupportedModelError:
+        if is_selected:
+            raise
         return ""
-    return f"    if ({' || '.join(tests)}) {{\n{_emit_property_test(e, item, f'found_in_step(w, {number})')}\n    }}"
+    if (about := compute_read_set(e.protocol, item).about) is not None:
+        test = e.emit_process_loop(e.model.kind_index[about], test)
+    if item.in_step:
+        test = f"    if ({_emit_read_set_changes(e, item)}) {{\n{test}\n    }}"
+    return emit_if(is_selected, test)
 
 
-def _emit_property_test(e: EmitContext, item: CheckedProperty, report: str) -> str:
-    about, hit = compute_read_set(e.model.protocol, item).about, f"    if ({is_found(e, item)}) {report};"
-    return hit if about is None else e.emit_process_loop(e.model.kind_index[about], hit)
+def _emit_read_set_changes(e: EmitContext, item: CheckedProperty) -> str:
+    """Return a C condition that tests whether a step changes anything that a step property reads."""
+    assert item.declared is not None
+    parts = []
+    for kind, name in sorted(reads_of_step(e.protocol, item.declared)):
+        index = e.model.kind_index[kind]
+        for process in range(e.model.sizes[index]):
+            offset = e.layout.offsets[index] + process * e.layout.rows[index].words
+            parts.append({offset + word: bits for word, bits in read_masks(e, kind, name).items()})
+    return _emit_differs("{}", merge_masks(parts))
 
 
 def is_found(e: EmitContext, item: CheckedProperty) -> str:
@@ -202,53 +208,48 @@ def check(e: EmitContext) -> str:
     With partial-order reduction `model_check` is empty, because properties are checked when a state is expanded.
     """
     lines = [
-        _emit_property_test(e, item, f"found_in_state(w, {number}, state)")
-        for number, item in enumerate(e.properties)
+        _emit_property_check(e, item)
+        for item in e.compiled_properties
         if not item.in_step and not e.reductions.partial_order
     ]
-    violation_kinds = {True: "VIOLATED_STEP", False: "VIOLATED_STATE"}
-    kinds = ", ".join(violation_kinds[item.in_step] if item.is_violation else "WITNESS" for item in e.properties)
+    violation_kinds = {True: _VIOLATED_STEP, False: _VIOLATED_STATE}
+    kinds = [violation_kinds[item.in_step] if item.is_violation else _WITNESS for item in e.properties]
     return (
-        f"static const uint8_t model_property_kinds[] = {{{kinds}}};\n"
+        f"#define model_property_kinds {emit_table(kinds, 8)}\n"
         "static void model_check(struct worker *w, const uint64_t *state)\n{\n"
-        "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n    (void)w; (void)rows;\n"
+        "    uint64_t rows[ROW_CAPACITY];\n    unpack(state, rows);\n    (void)w; (void)rows;\n"
         + "\n".join(lines)
         + "\n}\n"
         "static void model_canonical(const uint64_t *in, uint64_t *out)\n{\n"
-        f"    uint64_t rows[ROW_WORDS];\n    unpack(in, rows);\n    settle_all(rows);\n{_leaving(e)}    rebase(rows);\n"
-        "    canonical(rows);\n    pack(rows, out);\n}"
+        f"    uint64_t rows[ROW_CAPACITY];\n    unpack(in, rows);\n    settle_all(rows);\n{_DROP_IF_LEAVING}"
+        "    rebase(rows);\n    canonical(rows);\n    pack(rows, out);\n}"
     )
 
 
-def emit_leader_history_words(e: EmitContext, row: str) -> list[tuple[int, str]]:
-    """Return the bitset of tokens with which a process has led, as (first token, C expression) for each word."""
-    leader = e.model.protocol.leader
-    assert leader is not None
-    block = e.layout.rows[e.model.kind_index[leader.kind]].blocks["led"]
-    words = []
-    for i in range((block.count + block.per_word - 1) // block.per_word):
-        bits = min(block.per_word, block.count - i * block.per_word)
-        words.append((i * block.per_word, f"({row}[{block.word + i}] >> {block.shift} & {emit_mask(bits)})"))
-    return words
+def emit_has_led_above(history: Block, row: str, token: str) -> str:
+    """Return a C condition that tests whether a process has led with a token greater than `token`."""
+    loop = emit_word_loop(history, row, f"is_above |= bits_above(bits, {token} - first_cell);")
+    return f"({{ int is_above = 0; {loop} is_above; }})"
 
 
 def _emit_standard_property(e: EmitContext, item: CheckedProperty) -> str:
-    leader = e.model.protocol.leader
+    leader = e.protocol.leader
     assert leader is not None
     index = e.model.kind_index[leader.kind]
-    block = e.layout.rows[index].blocks["led"]
+    block = e.layout.rows[index].get_block("led")
     row = e.row(index, "me", "rows")
-    words = [word for _, word in emit_leader_history_words(e, row)]
     if item.name == ONE_LEADER_PER_TOKEN:
-        body = "\n".join(f"    twice |= seen[{i}] & {w}; seen[{i}] |= {w};" for i, w in enumerate(words))
-        return (
-            f"({{ uint64_t seen[{len(words)}] = {{0}}, twice = 0;\n{e.emit_process_loop(index, body)} twice != 0; }})"
-        )
+
+        def emit_word(word: str, mask: str) -> str:
+            body = f"    twice |= seen & {row}[{word}] & {mask}; seen |= {row}[{word}];"
+            return f"uint64_t seen = 0;\n{e.emit_process_loop(index, body)}"
+
+        return f"({{ uint64_t twice = 0; {emit_mask_loop(block_masks(block), emit_word)} twice != 0; }})"
     context = replace(e.context("rows"), kind=leader.kind)
     leads = f"{leader.kind}___up({row}) && {emit_expression(leader.condition, context)}"
     if item.name == TOKEN_NEVER_GOES_BACKWARDS:
         token = emit_expression(leader.token, context)
-        later = " || ".join(f"bits_above({w}, token - {i * block.per_word})" for i, w in enumerate(words))
+        later = emit_has_led_above(block, row, "token")
         return f"({leads} && ({{ const int64_t token = {token}; {later}; }}))"
     assert leader.elected_by is not None
     own = is_own_quorum(e.model.protocol, leader.elected_by)

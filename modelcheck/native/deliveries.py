@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.native.checks import find_observed_messages
 from oneleader.modelcheck.native.emit_context import EmitContext
@@ -11,13 +12,13 @@ from oneleader.modelcheck.native.enabled_messages import MessageFilter, build_me
 from oneleader.modelcheck.native.flags import emit_connectivity_test, is_able
 from oneleader.modelcheck.native.handler_calls import fault_label, run
 from oneleader.modelcheck.native.network import emit_decode_arguments
-from oneleader.modelcheck.native.rows import emit_mask
+from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_number, emit_table
+from oneleader.modelcheck.native.rows import (
+    emit_mask,
+)
 from oneleader.modelcheck.native.state_layout import WORD_BITS, SentMessageType
 from oneleader.spec.environment import MessageStep, steps_of_messages
 from oneleader.spec.protocol import Message, ProcessKind
-
-EACH_BIT = "bits; bits &= bits - 1) {{\n        const uint64_t {} = (uint64_t)__builtin_ctzll(bits);\n"
-UNROLL = '    _Pragma("GCC unroll 8")\n'
 
 
 def _emit_arguments(e: EmitContext, message: Message, index: str) -> tuple[str, tuple[str, ...]]:
@@ -43,12 +44,11 @@ def from_set(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
         block = e.layout.rows[sender].blocks[f"sent_{message.name}"]
         enabled = build_message_filter(function.handlers, block, replace(e.context("from"), kind=kind.name))
         words = (block.count + block.per_word - 1) // block.per_word
-        for word in range(words):
-            yield _emit_word_deliveries(e, index, sending, word, enabled)
+        yield emit_each(range(words), partial(_emit_word_deliveries, e, index, sending, enabled), 0)
 
 
 def _emit_word_deliveries(
-    e: EmitContext, index: int, sending: SentMessageType, word: int, enabled: MessageFilter | None
+    e: EmitContext, index: int, sending: SentMessageType, enabled: MessageFilter | None, word: int
 ) -> str:
     """Return C code that delivers the messages in one word of a block.
 
@@ -64,38 +64,36 @@ def _emit_word_deliveries(
     cells = min(block.per_word, block.count - first)
     cell_mask = emit_mask(cells)
     if receivers > 1:
-        of_receivers = ", ".join(
-            f"UINT64_C({hex(sum(1 << c for c in range(cells) if (first + c) % receivers == to))})"
-            for to in range(receivers)
-        )
-        cell_mask = f"((const uint64_t[]){{{of_receivers}}})[me]"
+        by_receiver = (sum(1 << c for c in range(cells) if (first + c) % receivers == to) for to in range(receivers))
+        cell_mask = f"{emit_table(by_receiver)}[me]"
     prelude = "".join(f"    {line}\n" for line in emit_mask_tables(block, enabled.positions, word)) if enabled else ""
     may = enabled.may if enabled else ""
     if enabled and not enabled.by_sender:
         prelude += f"    const uint64_t may = {may} & {cell_mask};\n"
         cell_mask, may = "may", ""
-    bits = f"{e.row(sender, 'j', 'from')}[{block.word + word}] >> {block.shift} & {cell_mask}{may and ' & ' + may}"
-    cell = f"{first} + at" if first else "at"
-    if receivers > 1:
-        cell = f"({cell}) / {receivers}"
+    bits = f"{e.row(sender, 'j', 'from')}[{emit_number(block.word + word)}] >> {emit_number(block.shift)} & {cell_mask}"
     declarations, names = _emit_arguments(e, message, "index")
-    deliver = (
-        f"        const uint64_t index = {cell}; (void)index;\n        {declarations}\n"
-        f"        {e.copy_row(index)} {run(e, index, f'message_{message.name}', 'from', ('j', *names))}\n"
-    )
-    to_self = "    if (j == me) continue;\n" if sending.broadcast_only and message.sender == message.receiver else ""
-    skip = f"{to_self}    if (!({emit_connectivity_test(e, sender, index)})) continue;\n"
-    each_sender = f"    for (int64_t j = 0; j < {senders}; j++) {{\n{skip}"
-    if cells * senders > WORD_BITS:
-        each_bit = f"    for (uint64_t bits = {bits}; {EACH_BIT.format('at')}"
-        return f"    {{\n{prelude}{each_sender}{each_bit}{deliver}    }}\n    }}\n    }}\n"
-    return (
-        f"    {{\n{prelude}    uint64_t all = 0;\n{UNROLL}{each_sender}"
-        f"    all |= ({bits}) << j * {cells};\n    }}\n"
-        f"    for (uint64_t bits = all; {EACH_BIT.format('found')}"
-        f"        const int64_t j = (int64_t)(found / {cells});\n        const uint64_t at = found % {cells};\n"
-        f"{deliver}    }}\n    }}\n"
-    )
+    to_self = "if (j == me) continue;" if sending.broadcast_only and message.sender == message.receiver else ""
+    group_size, stride = map(emit_number, (senders, cells) if cells * senders <= WORD_BITS else (1, WORD_BITS))
+    return f"""
+{prelude}    for (int64_t group = 0; group < {senders}; group += {group_size}) {{
+        uint64_t all = 0;
+        UNROLL
+        for (int64_t member = 0; member < {group_size}; member++) {{
+            const int64_t j = group + member;
+            {to_self}
+            if (!({emit_connectivity_test(e, sender, index)})) continue;
+            all |= ({bits}{may and " & " + may}) << member * {stride};
+        }}
+        for (uint64_t bits = all; bits; bits &= bits - 1) {{
+            const uint32_t found = (uint32_t)__builtin_ctzll(bits), member = found / (uint32_t){stride};
+            const int64_t j = group + member;
+            const uint64_t index = (uint64_t)({emit_number(first)} + found - member * {stride}) / {receivers};
+            (void)index;
+            {declarations}
+            {e.copy_row(index)} {run(e, index, f"message_{message.name}", "from", ("j", *names))}
+        }}
+    }}"""
 
 
 # Links: queues or sorted multisets of message codes ------------------------------------------------------------------
@@ -118,11 +116,11 @@ def from_links(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
             index,
             f"""
     for (int64_t j = 0; j < {e.model.sizes[sender]}; j++)
-    for (int64_t i = 0; i < {e.model.channel}; i++) {{
+    for (int64_t i = 0; i < {emit_number(e.model.channel)}; i++) {{
         const uint64_t code = cell_{link}({row}, me, i);
         if (!code) break;
         if ({is_duplicate}) continue; /* equal messages give the same step */
-        memcpy(base, from, sizeof base);
+        memcpy(base, from, ROW_BYTES);
         take_{link}({e.row(sender, "j", "base")}, me, i);
 {lost}
         if (!({first} && {can_receive})) continue;
@@ -144,11 +142,11 @@ def _emit_not_spared(e: EmitContext, sender: str, receiver: str) -> str:
 
 def _emit_loss(e: EmitContext, may_fail: str) -> str:
     """Return C code for the loss of a message, which has already been removed from `base`."""
-    seen = int(bool(find_observed_messages(e)))
+    seen = emit_number(bool(find_observed_messages(e)))
     return f"""
         if ({may_fail}) {{
-            uint64_t rows[ROW_WORDS];
-            memcpy(rows, base, sizeof rows);
+            uint64_t rows[ROW_CAPACITY];
+            memcpy(rows, base, ROW_BYTES);
             {fault_label(e)}
             finish(w, from, rows, STEP, {seen});
         }}"""
@@ -161,9 +159,10 @@ def _emit_delivery(e: EmitContext, sender: int, index: int, step: MessageStep, m
     branches = []
     for message, first, count in e.layout.code_ranges(kinds[sender].name, kinds[index].name):
         declarations, names = _emit_arguments(e, message, "index")
+        start, end = emit_bits(first), emit_bits(first + count)
         branches.append(f"""
-        if (code >= {first} && code < {first + count}{f" && {may_fail}" if step.stays else ""}) {{
-            const uint64_t index = code - {first}; (void)index;
+        if (code >= {start} && code < {end}{f" && {may_fail}" if step.stays else ""}) {{
+            const uint64_t index = code - {start}; (void)index;
             {declarations}
             {e.copy_row(index, base)} {run(e, index, f"message_{message.name}", base, ("j", *names))}
         }}""")

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native import fingerprints
 from oneleader.modelcheck.native.canonical import emit_canonical
 from oneleader.modelcheck.native.checks import check, emit_commit_functions
-from oneleader.modelcheck.native.emit_context import EmitContext, Goals, LivenessCheck
+from oneleader.modelcheck.native.emit_context import EmitContext, Goals
 from oneleader.modelcheck.native.goals import emit_definitions, emit_goal_functions
 from oneleader.modelcheck.native.handlers import Bounds, Emitter, bounds_of, emit_event_function
 from oneleader.modelcheck.native.network import emit_drop_undeliverable, emit_link_helpers, emit_partition_helpers
 from oneleader.modelcheck.native.packing import pack
+from oneleader.modelcheck.native.parameters import emit_capacity, emit_number, emit_table
 from oneleader.modelcheck.native.partial_order import as_c as partial_order
 from oneleader.modelcheck.native.program import Dimensions, Program
 from oneleader.modelcheck.native.reduce import emit_reductions
-from oneleader.modelcheck.native.rows import emit_accessors, emit_pack_functions
+from oneleader.modelcheck.native.rows import (
+    emit_accessors,
+    emit_pack_functions,
+)
 from oneleader.modelcheck.native.shift_numbers import emit_rebase
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
@@ -28,6 +32,7 @@ from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol
 
 
 @immutable
@@ -44,8 +49,6 @@ class ModelSource:
     reductions: Reductions
     start: Successor
     """The initial step."""
-    property_index: int = 0
-    """The value of `model_property` that selects this model's liveness property in the program."""
 
     @property
     def text(self) -> str:
@@ -57,16 +60,15 @@ class ModelSource:
         return replace(self, program=self.program.extend(*sources))
 
 
-def emit(
-    model: Model, reduced: Reductions, goals: Goals | None = None, other_checks: tuple[LivenessCheck, ...] = ()
-) -> ModelSource:
+def emit(model: Model, reduced: Reductions, goals: Goals | None = None, spec: Protocol | None = None) -> ModelSource:
     """Translate a model to a C program.
 
     Args:
         model: The model to translate.
         reduced: The reductions to apply.
         goals: The goals of a liveness check. If given, the program includes `liveness.c`.
-        other_checks: The further liveness checks to include. See `emit_shared`.
+        spec: The protocol from which the model's was derived by omitting properties or the leader declaration. All
+            models with the same `spec`, sizes, network and faults share a parameterized library.
 
     Raises:
         UnsupportedModelError: A packed state cannot represent the model, or initialization fails or exceeds a bound.
@@ -76,8 +78,9 @@ def emit(
     start = take_initial_step(model)
     if start.state is None or start.beyond is not None:
         raise UnsupportedModelError("initialization fails or exceeds a bound")
-    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reduced, goals, other_checks)
+    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reduced, goals)
     if not reduced.partial_order:
+        emission = replace(emission, spec=spec or model.protocol)
         return ModelSource(
             assemble_program(emission, start.state), layout, emission.properties, emission.bounds, reduced, start
         )
@@ -85,25 +88,6 @@ def emit(
     step_properties = tuple(replace(item, in_step=True) for item in emission.properties)
     program = assemble_program(emission, start.state, steps=partial_order.expand)
     return ModelSource(program, layout, step_properties, emission.bounds, reduced, start)
-
-
-def emit_shared(checks: Sequence[LivenessCheck]) -> list[ModelSource]:
-    """Translate liveness checks that can share a program, and return the source of each.
-
-    Raises UnsupportedModelError.
-    """
-    first, *others = checks
-    assert all(map(first.can_share_program, others))
-    source = emit(first.model, first.reductions, first.goals, tuple(others))
-    return [source] + [
-        replace(
-            source,
-            layout=Layout(check.model, check.reductions.armed),
-            reductions=check.reductions,
-            property_index=index,
-        )
-        for index, check in enumerate(others, start=1)
-    ]
 
 
 def assemble_program(
@@ -114,47 +98,46 @@ def assemble_program(
 ) -> Program:
     """Assemble the C program. `events` emits the functions of the events, and `steps` the code that calls them."""
     layout, reduced, goals = emission.layout, emission.reductions, emission.goals
-    by_property = emission.reductions_by_property
     model = [
         *emit_accessors(layout),
         emit_pack_functions(layout),
         *emit_partition_helpers(layout),
         *emit_link_helpers(layout),
         emit_drop_undeliverable(layout),
-        *emit_reductions(layout, by_property),
-        emit_rebase(layout, [item.epochs for item in by_property], optional=goals is not None),
-        _emit_canonical(layout, reduced, goals),
+        *emit_reductions(layout, reduced),
+        emit_rebase(layout, reduced.epochs),
+        _emit_canonical(layout, reduced),
         *emit_commit_functions(emission),
         *emit_erase_functions(emission),
         *(events or _emit_event_functions)(emission),
         *emit_partition_functions(emission),
-        _emit_start_state(pack(layout, start)),
+        f"#define model_start {emit_table(pack(layout, start))}",
         steps(emission),
         check(emission),
         "" if reduced.partial_order else _INITIAL,
-        emit_goal_functions(emission, goals) if goals is not None else "",
+        "" if emission.spec is None else emit_goal_functions(emission),
     ]
     dimensions = Dimensions(
         layout.words, len(emission.properties), len(emission.model.protocol.points), len(emission.bounds.names)
     )
-    macros = f"#define ROW_WORDS {max(layout.row_words, 1)}\n"
-    if goals is not None:
-        macros += emit_definitions(emission)
+    row_words = max(layout.row_words, 1)
+    macros = f"#define ROW_WORDS {emit_number(row_words)}\n#define ROW_CAPACITY {emit_capacity(row_words)}\n"
+    macros += emit_definitions(emission)
     if reduced.partial_order:
         macros += partial_order.emit_definitions(emission)
         model.append(read_c_source("partial_order/unfold.c"))
-    program = Program(dimensions, macros, "\n\n".join(model), has_liveness=goals is not None)
+    program = Program(
+        dimensions, macros, "\n\n".join(model), has_liveness=goals is not None, is_shared=emission.spec is not None
+    )
     if reduced.fingerprints is not None:
         program = program.specialize(fingerprints.emit_definitions(layout.words, reduced.fingerprints))
     return program
 
 
-def _emit_canonical(layout: Layout, reduced: Reductions, goals: Goals | None) -> str:
+def _emit_canonical(layout: Layout, reduced: Reductions) -> str:
     """Return the C function `canonical(rows)`. In a liveness program, symmetry can be switched off at run time."""
     if not reduced.symmetry:
         return _emit_without_symmetry(layout, "canonical")
-    if goals is None:
-        return emit_canonical(layout)
     return "\n".join(
         [
             emit_canonical(layout).replace("void canonical(", "void canonical_of_orbit("),
@@ -170,14 +153,9 @@ def _emit_without_symmetry(layout: Layout, name: str) -> str:
     return f"static inline void {name}(uint64_t *rows) {{ {normalize}(void)rows; }}"
 
 
-def _emit_start_state(packed: tuple[int, ...]) -> str:
-    words = ", ".join(f"UINT64_C({hex(word)})" for word in packed)
-    return f"static const uint64_t model_start[MODEL_WORDS] = {{{words}}};"
-
-
 _INITIAL = (
     "static void model_initial(struct worker *w)\n{\n"
-    "    uint64_t state[MODEL_WORDS];\n    model_canonical(model_start, state);\n    emit(w, state, 0, 1);\n}"
+    "    uint64_t state[STATE_CAPACITY];\n    model_canonical(model_start, state);\n    emit(w, state, 0, 1);\n}"
 )
 
 

@@ -11,11 +11,26 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.expressions import Context
 from oneleader.modelcheck.native.handlers import Bounds, EventFunction, is_same_event
 from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actions
+from oneleader.modelcheck.native.parameters import emit_number
+from oneleader.modelcheck.native.rows import (
+    emit_row_address,
+)
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.modelcheck.semantics.properties import CheckedProperty
+from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Expression, Handler, OnAction, OnInput, OnMessage, OnStart, OnTimeout, ProcessKind
+from oneleader.spec.protocol import (
+    Expression,
+    Handler,
+    OnAction,
+    OnInput,
+    OnMessage,
+    OnStart,
+    OnTimeout,
+    ProcessKind,
+    Property,
+    Protocol,
+)
 from oneleader.spec.types import Type
 
 
@@ -33,29 +48,8 @@ class Goals:
     elects: bool = False
 
 
-@immutable
-class LivenessCheck:
-    """The goals of one liveness property, and the model and the reductions with which it is checked."""
-
-    model: Model
-    reductions: Reductions
-    goals: Goals
-
-    def can_share_program(self, other: LivenessCheck) -> bool:
-        """Return whether two checks have the same steps, the same packed states and the same symmetry reduction.
-
-        Sharing a program then changes neither a state count nor a counterexample.
-        """
-        return self._shared_part == other._shared_part
-
-    @property
-    def _shared_part(self) -> object:
-        return (
-            self.model.without_properties(),
-            replace(self.reductions, variables=(), messages=(), epochs=(), left_out=()),
-            any(claim.quorum_is_own for claim in self.model.protocol.properties),
-            self.goals.elects,
-        )
+def goals_of(claim: Property) -> Goals:
+    return Goals((claim.expression,) if claim.then is None else (claim.expression, claim.then), claim.about)
 
 
 @dataclass(frozen=True)
@@ -66,12 +60,20 @@ class EmitContext:
     reductions: Reductions
     goals: Goals | None = None
     """The goals, if the program is for a liveness check."""
-    other_checks: tuple[LivenessCheck, ...] = ()
-    """The further liveness checks that the program can run. `model_property` selects them, starting with 1."""
+    spec: Protocol | None = None
+    """The model's protocol with all its properties, if the program is to be shared between them."""
 
     @property
-    def reductions_by_property(self) -> tuple[Reductions, ...]:
-        return (self.reductions, *(check.reductions for check in self.other_checks))
+    def protocol(self) -> Protocol:
+        return self.spec or self.model.protocol
+
+    @cached_property
+    def compiled_properties(self) -> tuple[CheckedProperty, ...]:
+        """The properties for which the program has code. Only those in `properties` are checked."""
+        if self.spec is None:
+            return self.properties
+        declared = list_checked_properties(replace(self.model, protocol=self.spec, only=None))
+        return (*declared, *(item for item in self.properties if item not in declared))
 
     @property
     def labelled(self) -> bool:
@@ -82,6 +84,10 @@ class EmitContext:
     def labels(self) -> dict[tuple[ActionKind, str, str], int]:
         return labels_of(list_actions(self.layout))
 
+    def emit_label(self, sort: ActionKind, name: str = "", kind: str = "") -> str:
+        """Return a C expression for the first label of a group of actions. See `labels_of`."""
+        return emit_number(self.labels[sort, name, kind] if self.labelled else 0)
+
     @property
     def model(self) -> Model:
         return self.layout.model
@@ -90,7 +96,7 @@ class EmitContext:
         return Context(self.layout, None, "me", state, after)
 
     def row(self, index: int, number: str, rows: str) -> str:
-        return f"({rows} + {self.layout.offsets[index]} + {number} * {self.layout.rows[index].words})"
+        return emit_row_address(self.layout, index, number, rows)
 
     def emit_process_loop(self, index: int, body: str, variable: str = "me") -> str:
         size = self.model.sizes[index]
@@ -108,7 +114,7 @@ class EmitContext:
         return f"    for ({header}) {{\n{body}\n    }}"
 
     def copy_row(self, index: int, rows: str = "from") -> str:
-        return f"copy_words(y, {self.row(index, 'me', rows)}, {self.layout.rows[index].words});"
+        return f"copy_words(y, {self.row(index, 'me', rows)}, {emit_number(self.layout.rows[index].words)});"
 
     def kinds(self) -> Iterator[tuple[int, ProcessKind]]:
         yield from enumerate(self.model.protocol.kinds)

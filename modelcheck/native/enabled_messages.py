@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression
+from oneleader.modelcheck.native.parameters import emit_number, emit_table
 from oneleader.modelcheck.native.state_layout import Block
 from oneleader.spec.conditions import MIRRORED
 from oneleader.spec.immutable import immutable
@@ -118,8 +119,8 @@ def emit_mask_tables(block: Block, positions: tuple[int, ...], word: int) -> Ite
             for cell, indices in block.cells():
                 if first <= cell < first + block.per_word and indices[position] < code:
                     bits |= 1 << (cell - first)
-            rows.append(f"UINT64_C({hex(bits)})")
-        yield f"static const uint64_t below_{position}[] = {{{', '.join(rows)}}};"
+            rows.append(bits)
+        yield f"const uint64_t *const below_{position} = {emit_table(rows)};"
 
 
 def _iter_enabling_conditions(body: tuple[Statement, ...]) -> Iterator[Expression | None]:
@@ -205,7 +206,7 @@ def _comparison_mask(part: Compare, scope: _HandlerScope) -> _Mask | None:
         case _:
             assert_never(argument.type)
     position = scope.arguments[argument.identity]
-    size = scope.block.dims[position].size
+    size = emit_number(scope.block.dims[position].size)
     value = emit_expression(other, scope.context)
     less = f"below_{position}[code_between({value}, {low}, {size})]"
     less_equal = f"below_{position}[code_between({value} + 1, {low}, {size})]"

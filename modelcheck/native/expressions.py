@@ -7,6 +7,9 @@ from dataclasses import dataclass, field, replace
 from typing import assert_never
 
 from oneleader.modelcheck.native.history_variables import quantify_leaders, quantify_messages
+from oneleader.modelcheck.native.rows import (
+    emit_row_address,
+)
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_constant, fresh_name, local_name
 from oneleader.modelcheck.semantics.evaluate import kind_of
@@ -75,9 +78,7 @@ class Context:
 
 def emit_row(context: Context, kind: str, process: str, state: str | None = None) -> str:
     """Return a C expression for the row of a process."""
-    index = context.model.kind_index[kind]
-    words = context.layout.rows[index].words
-    return f"({state or context.state} + {context.layout.offsets[index]} + ({process}) * {words})"
+    return emit_row_address(context.layout, context.model.kind_index[kind], process, state or context.state)
 
 
 def emit_expression(part: Expression, context: Context) -> str:

@@ -58,4 +58,6 @@ def emit_connectivity_test(e: EmitContext, sender: int, receiver: int) -> str:
     (of_sender, of_receiver), kinds = (sender, receiver), e.model.protocol.kinds
     row, to = e.row(of_sender, "j", "from"), e.row(of_receiver, "me", "from")
     up = f"(model_phase != CUT_OFF || {kinds[sender].name}___up({row}))"
+    if not e.layout.has_sides:
+        return up
     return f"{up} && {kinds[receiver].name}___side({to}) == {kinds[sender].name}___side({row})"

@@ -5,49 +5,80 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.native.checks import emit_leader_history_words
-from oneleader.modelcheck.native.emit_context import EmitContext, Goals
+from oneleader.modelcheck.native.checks import emit_has_led_above
+from oneleader.modelcheck.native.emit_context import EmitContext, Goals, goals_of
 from oneleader.modelcheck.native.expressions import emit_expression
-from oneleader.modelcheck.native.flags import emit_flag_test, is_able
+from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.labels import SORT_BITS, TICK, ActionKind, list_actions
-from oneleader.modelcheck.native.property_switch import emit_property_switch
-from oneleader.modelcheck.native.rows import block_masks
+from oneleader.modelcheck.native.parameters import emit_if, emit_number
+from oneleader.modelcheck.native.rows import (
+    block_masks,
+    emit_clear_masks,
+    emit_set_bit,
+    emit_word_loop,
+    merge_masks,
+)
+from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.world import emit_erase_call
-from oneleader.spec.environment import Flag, StateLoss
+from oneleader.spec.environment import StateLoss
 from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.protocol import PropertyKind
 
 
 def emit_definitions(e: EmitContext) -> str:
     """Return the macros that describe the model to `liveness.c`."""
-    lines = [
-        f"#define MODEL_ACTIONS {len(list_actions(e.layout))}",
-        f"#define MODEL_TICK {e.labels[ActionKind.FAULT, TICK, ''] & (1 << SORT_BITS) - 1}",
-    ]
-    return "\n".join(lines)
+    about = None if e.goals is None else e.goals.about
+    values = {
+        "MODEL_HAS_GOALS": e.labelled,
+        "MODEL_ACTIONS": len(list_actions(e.layout)) if e.labelled else 0,
+        "MODEL_TICK": e.labels[ActionKind.FAULT, TICK, ""] & (1 << SORT_BITS) - 1 if e.labelled else 0,
+        "MODEL_SUBJECTS": 1 if about is None else e.model.size(about),
+    }
+    return "".join(f"#define {name} {emit_number(value)}\n" for name, value in values.items())
 
 
-def emit_goal_functions(e: EmitContext, goals: Goals) -> str:
-    by_property = (goals, *(check.goals for check in e.other_checks))
-    subjects = ", ".join(str(1 if item.about is None else e.model.size(item.about)) for item in by_property)
-    tests = emit_property_switch([_emit_goal_tests(e, item) for item in by_property])
+def emit_goal_functions(e: EmitContext) -> str:
+    goals = e.goals or Goals()
+    tests = "".join(_emit_goal_choices(e))
     return (
-        f"static const int model_subjects[] = {{{subjects}}};\n"
+        "#ifdef MODEL_LIVENESS\n"
         "static int model_holds(const uint64_t *state, uint32_t which, int64_t me)\n{\n"
-        "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n    (void)me; (void)rows;\n"
+        "    uint64_t rows[ROW_CAPACITY];\n    unpack(state, rows);\n    (void)me; (void)rows;\n"
         f"{tests}\n    return 0;\n}}\n\n"
         "static void model_silenced(const uint64_t *state, uint64_t gone, int phase, uint64_t *out)\n{\n"
-        "    uint64_t rows[ROW_WORDS], packed[MODEL_WORDS];\n    unpack(state, rows);\n    (void)gone; (void)phase;\n"
+        "    uint64_t rows[ROW_CAPACITY], packed[STATE_CAPACITY];\n"
+        "    unpack(state, rows);\n    (void)gone; (void)phase;\n"
         + "\n".join([*_emit_crash_gone(e, goals), *(_emit_collapse_history(e) if goals.elects else ())])
         + "\n    drop_what_goes_nowhere(rows);\n    pack(rows, packed);\n    model_canonical(packed, out);\n}\n\n"
         "static void model_without_messages(const uint64_t *state, uint64_t *out)\n{\n"
-        "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n"
+        "    uint64_t rows[ROW_CAPACITY];\n    unpack(state, rows);\n"
         + "\n".join(_clear_messages(e))
         + "\n    pack(rows, out);\n}\n\n"
         "static int model_is_not_asked(const uint64_t *state, uint64_t gone)\n{\n"
-        "    uint64_t rows[ROW_WORDS];\n    unpack(state, rows);\n    (void)gone; (void)rows;\n"
+        "    uint64_t rows[ROW_CAPACITY];\n    unpack(state, rows);\n    (void)gone; (void)rows;\n"
         + ("" if goals.elects else "\n".join([*_emit_others_down(e), *_emit_not_minimal_quorum(e)]))
-        + "\n    return 0;\n}"
+        + "\n    return 0;\n}\n#endif"
     )
+
+
+def _emit_goal_choices(e: EmitContext) -> Iterator[str]:
+    """Yield the goal tests of all properties that share the program. Only those of `e.goals` run.
+
+    A property with a deadline and a `stays` property are checked with additional clocks, so they have other programs.
+    """
+    choices = [
+        goals_of(claim)
+        for claim in (() if e.spec is None else e.spec.properties)
+        if claim.kind in (PropertyKind.RECOVERS, PropertyKind.LEADS_TO) and claim.within is None
+    ]
+    if e.goals is not None and e.goals not in choices:
+        choices.append(e.goals)
+    for goals in choices:
+        try:
+            yield emit_if(goals == e.goals, _emit_goal_tests(e, goals))
+        except UnsupportedModelError:
+            if goals == e.goals:
+                raise
 
 
 def _emit_goal_tests(e: EmitContext, goals: Goals) -> str:
@@ -66,16 +97,14 @@ def _clear_messages(e: EmitContext) -> Iterator[str]:
     for index, _ in e.kinds():
         row = e.row(index, "me", "rows")
         blocks = (block for block in e.layout.rows[index].blocks.values() if block.name.startswith("sent_"))
-        masks = (mask for block in blocks for mask in block_masks(block).items())
-        if cleared := " ".join(f"{row}[{word}] &= ~UINT64_C({hex(bits)});" for word, bits in masks):
-            yield e.emit_process_loop(index, f"    {cleared}")
+        yield e.emit_process_loop(index, emit_clear_masks(row, merge_masks(map(block_masks, blocks))))
 
 
 def _emit_others_down(e: EmitContext) -> Iterator[str]:
     first = 0
     for index, kind in e.kinds():
         row = e.row(index, "me", "rows")
-        able = is_able(e, kind, row) if e.layout.has_crash else f"!{emit_flag_test(e, kind, Flag.PAUSED, row)}"
+        able = is_able(e, kind, row)
         yield e.emit_process_loop(index, f"    if (!({able}) && !(gone >> ({first} + me) & 1)) return 1;\n")
         first += e.model.sizes[index]
 
@@ -85,13 +114,14 @@ def _emit_not_minimal_quorum(e: EmitContext) -> Iterator[str]:
 
     This mirrors `is_least_quorum` in `modelcheck.liveness.survivors`.
     """
-    protocol = e.model.protocol
+    protocol = e.protocol
     own = find_local_quorum(protocol)
     if own is None or own.kind is None or not any(claim.quorum_is_own for claim in protocol.properties):
         return
     index = e.model.kind_index[own.kind]
     size, members = e.model.sizes[index], f"l{own.parameters[0].identity}"
     body = emit_expression(own.body, replace(e.context("rows"), kind=own.kind))
+    yield emit_if(not any(claim.quorum_is_own for claim in e.model.protocol.properties), "return 0;")
     yield f"    const uint64_t all = UINT64_C({2**size - 1}), left = all & ~(gone >> {sum(e.model.sizes[:index])});"
     yield f"    for (int out = -1; out < {size}; out++) {{"
     yield f"    const uint64_t {members} = out < 0 ? left : left & ~(UINT64_C(1) << out);"
@@ -110,21 +140,15 @@ def _emit_crash_gone(e: EmitContext, goals: Goals) -> Iterator[str]:
     first = 0
     for index, kind in e.kinds():
         row = e.row(index, "me", "rows")
-        body = ""
-        if e.layout.has_crash:
-            lost = emit_erase_call(kind, StateLoss.DISK if goals.elects else StateLoss.MEMORY)
-            body += f"    if (gone >> ({first} + me) & 1) {{ uint64_t *const y = {row}; (void)y;\n"
-            if goals.elects:
-                words = e.layout.rows[index].words
-                led = e.layout.rows[index].blocks.get("led")
-                kept = block_masks(led) if led is not None else {}
-                cleared = " ".join(f"y[{word}] &= UINT64_C({hex(kept.get(word, 0))});" for word in range(words))
-                body += f"    if (phase == CUT_OFF) {{ {cleared} }}\n"
-            body += f"{lost}\n    set_{kind.name}___up(y, 0); }}\n"
-        if e.layout.has_sides:
-            body += f"    set_{kind.name}___side({row}, 0);\n"
-        if body:
-            yield e.emit_process_loop(index, body)
+        crash = f"    if (gone >> ({first} + me) & 1) {{ uint64_t *const y = {row};\n"
+        if goals.elects:
+            layout = e.layout.rows[index]
+            masks = merge_masks(block_masks(block) for name, block in layout.blocks.items() if name != "led")
+            crash += f"    if (phase == CUT_OFF) {{ {emit_clear_masks('y', masks)} }}\n"
+        erase = emit_erase_call(kind, StateLoss.DISK if goals.elects else StateLoss.MEMORY)
+        crash += f"{erase}\n    set_{kind.name}___up(y, 0); }}\n"
+        heal = f"    set_{kind.name}___side({row}, 0);\n" if e.layout.has_sides else ""
+        yield e.emit_process_loop(index, emit_if(e.layout.has_crash, crash) + heal)
         first += e.model.sizes[index]
 
 
@@ -135,9 +159,8 @@ def _emit_election_goals(e: EmitContext) -> str:
     index = e.model.kind_index[leader.kind]
     row = e.row(index, "me", "rows")
     context = replace(e.context("rows"), kind=leader.kind)
-    words = emit_leader_history_words(e, row)
-    later = " || ".join(f"bits_above({word}, token - {first})" for first, word in words)
-    least = " || ".join(f"bits_above({word}, token - 1 - {first})" for first, word in words)
+    history = e.layout.rows[index].blocks["led"]
+    later, least = emit_has_led_above(history, row, "token"), emit_has_led_above(history, row, "token - 1")
     up = f"{leader.kind}___up({row})"
     lines = []
     for number, test in enumerate((f"!({least})", f"!({later})")):
@@ -157,14 +180,8 @@ def _emit_collapse_history(e: EmitContext) -> Iterator[str]:
     index = e.model.kind_index[leader.kind]
     block = e.layout.rows[index].blocks["led"]
     row = e.row(index, "me", "rows")
-    words = emit_leader_history_words(e, row)
-    greatest = " ".join(
-        f"if ({word}) {{ const int64_t t = {first} + 63 - __builtin_clzll({word}); if (t > greatest) greatest = t; }}"
-        for first, word in words
-    )
+    update = "if (bits) { const int64_t t = first_cell + 63 - __builtin_clzll(bits); if (t > greatest) greatest = t; }"
     yield "    int64_t greatest = -1;"
-    yield e.emit_process_loop(index, f"    {greatest}")
-    masks = block_masks(block)
-    cleared = " ".join(f"{row}[{word}] &= ~UINT64_C({hex(bits)});" for word, bits in masks.items())
-    kept = f"if (greatest >= 0) set_bit({row}, {block.word}, {block.shift}, {block.per_word}, greatest);"
-    yield e.emit_process_loop(index, f"    {cleared} {kept}")
+    yield e.emit_process_loop(index, emit_word_loop(block, row, update))
+    record = f"if (greatest >= 0) {emit_set_bit(block, row, 'greatest')}"
+    yield e.emit_process_loop(index, f"    {emit_clear_masks(row, block_masks(block))} {record}")

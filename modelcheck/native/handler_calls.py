@@ -14,7 +14,7 @@ def run(e: EmitContext, index: int, name: str, base: str, arguments: tuple[str, 
     """
     kind = e.model.protocol.kinds[index].name
     function = e.function(kind, name)
-    label = f"LABEL({_emit_label(e, kind, name, step)});" if e.labelled else ""
+    label = f"LABEL({_emit_label(e, kind, name, step)});"
     if function is None:
         return f"{label} commit_{kind}(w, from, {base}, me, y, nothing, {step});"
     extra = "".join(f", {argument}" for argument in arguments)
@@ -27,16 +27,16 @@ def _emit_label(e: EmitContext, kind: str, name: str, step: str) -> str:
     match event:
         case "message":
             senders, receivers = e.model.size(e.model.protocol.message(subject).sender), e.model.size(kind)
-            return f"{e.labels[ActionKind.DELIVER, subject, kind]} + (index * {senders} + j) * {receivers} + me"
+            return f"{e.emit_label(ActionKind.DELIVER, subject, kind)} + (index * {senders} + j) * {receivers} + me"
         case "timeout":
-            return f"{e.labels[ActionKind.TIMEOUT, subject, kind]} + me"
+            return f"{e.emit_label(ActionKind.TIMEOUT, subject, kind)} + me"
         case "action" | "input":
-            return f"{e.labels[ActionKind.REQUEST, subject, kind]} + me"
+            return f"{e.emit_label(ActionKind.REQUEST, subject, kind)} + me"
         case _ if step == "FAULT":
-            return str(e.labels[ActionKind.FAULT, "", ""])
+            return e.emit_label(ActionKind.FAULT)
         case _:
-            return f"{e.labels[ActionKind.RETURN, RECOVER, kind]} + me"
+            return f"{e.emit_label(ActionKind.RETURN, RECOVER, kind)} + me"
 
 
 def fault_label(e: EmitContext) -> str:
-    return f"LABEL({e.labels[ActionKind.FAULT, '', '']});" if e.labelled else ""
+    return f"LABEL({e.emit_label(ActionKind.FAULT)});"

@@ -11,7 +11,11 @@ from dataclasses import replace
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression, emit_map_entry, emit_set_loop
-from oneleader.modelcheck.native.rows import flat_cell
+from oneleader.modelcheck.native.parameters import emit_capacity, emit_number
+from oneleader.modelcheck.native.rows import (
+    emit_set_bit,
+    flat_cell,
+)
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, local_name, to_code
 from oneleader.modelcheck.semantics.model import Model
@@ -288,7 +292,7 @@ def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Em
         if cap is not None:
             bound = emitter.bounds.index(f"{message}.{parameter} <= {cap}")
             limit = _emit_limit(cap, emitter.layout.model.faulty_caps.arguments.get((message, position)))
-            exceeded, within = f"{name} > {limit}", f"{name} <= {cap}"
+            exceeded, within = f"{name} > {limit}", f"{name} <= {emit_number(cap)}"
             if isinstance(of, OptionType):
                 within = f"({name} == {emit_none(of)} || {within})"
             lines.append(f"if (beyond < 0 && {exceeded}) beyond = {bound};")
@@ -308,13 +312,14 @@ def _emit_enqueue(message: str, codes: list[str], receiver: str, emitter: Emitte
     if emitter.layout.model.network.is_growing_set:
         sent = row.blocks[f"sent_{message}"]
         cell = flat_cell(sent, codes if sending.broadcast_only else [*codes, receiver])
-        return f"set_bit(y, {sent.word}, {sent.shift}, {sent.per_word}, {cell});"
+        return emit_set_bit(sent, "y", cell)
     kind = sending.message.receiver
     first = next(f for m, f, _ in emitter.layout.code_ranges(emitter.kind.name, kind) if m.name == message)
     index = "0"
     for position, code in enumerate(codes):
-        index = f"({index}) * {emitter.layout.argument_size(sending.message, position)} + (uint64_t)({code})"
-    return f"overflow |= !put_{emitter.kind.name}___{kind}(y, {receiver}, {first} + {index});"
+        size = emit_number(emitter.layout.argument_size(sending.message, position))
+        index = f"({index}) * {size} + (uint64_t)({code})"
+    return f"overflow |= !put_{emitter.kind.name}___{kind}(y, {receiver}, {emit_number(first)} + {index});"
 
 
 def _emit_broadcast(statement: Broadcast, emitter: Emitter) -> str:
@@ -455,7 +460,8 @@ def _emit_choosing_handler(
     )
     arguments = "".join(f", x{i}" for i in range(len(function.parameters)))
     arguments += "".join(f", {local_name(local)}" for local in chosen)
-    words = emitter.layout.rows[emitter.layout.model.kind_index[function.kind.name]].words
+    row = emitter.layout.rows[emitter.layout.model.kind_index[function.kind.name]]
+    words = emit_number(row.words)
 
     def loops(inner: Emitter) -> str:
         text = f"copy_words(y, whole, {words}); {name}(w, from, base, y, me, step{arguments});"
@@ -463,7 +469,7 @@ def _emit_choosing_handler(
             assert isinstance(choice.local.type, ProcessType)
             size = emitter.layout.model.size(choice.local.type.kind)
             text = emit_set_loop(local_name(choice.local), inner.translate(choice.domain), size, text)
-        return f"    uint64_t whole[{words}]; copy_words(whole, y, {words});\n    {{ {text} }}"
+        return f"    uint64_t whole[{emit_capacity(row.words)}]; copy_words(whole, y, {words});\n    {{ {text} }}"
 
     return emit_event_function(helper, emitter), loops
 
@@ -494,9 +500,10 @@ def emit_load(variable: Variable, emitter: Emitter) -> str:
     return f"{c_type(of)} {name} = {getter}(y); (void){name};"
 
 
-def _emit_limit(cap: int | None, lower: int | None) -> str:
+def _emit_limit(cap: int, lower: int | None) -> str:
     """Return a C expression for a bound, which may be lower while faults occur."""
-    return str(cap) if cap is None or lower is None or lower == cap else f"LIMIT({lower}, {cap})"
+    limits = (min(limit, 2**63 - 1) for limit in (cap if lower is None else lower, cap))
+    return f"LIMIT({', '.join(map(emit_number, limits))})"
 
 
 def _emit_store(variable: Variable, emitter: Emitter) -> str:
@@ -508,7 +515,7 @@ def _emit_store(variable: Variable, emitter: Emitter) -> str:
     name, setter = f"v_{variable.name}", f"set_{emitter.kind.name}__{variable.name}"
     place = emitter.kind.name, variable.name
     cap = emitter.layout.model.caps.variables.get(place)
-    limit = _emit_limit(cap, emitter.layout.model.faulty_caps.variables.get(place))
+    limit = _emit_limit(cap or 0, emitter.layout.model.faulty_caps.variables.get(place))
     if not isinstance(of, MapType):
         stored = f"{setter}(y, {name});"
         if cap is None or isinstance(of, SetType) or not is_number(of.of if isinstance(of, OptionType) else of):

@@ -8,9 +8,14 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from oneleader.modelcheck.native.network import emit_decode_arguments
-from oneleader.modelcheck.native.rows import emit_mask
+from oneleader.modelcheck.native.parameters import emit_bits, emit_number
+from oneleader.modelcheck.native.rows import (
+    emit_mask,
+    emit_row_address,
+)
 from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType
 from oneleader.modelcheck.native.values import fresh_name, local_name
+from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.spec.protocol import LeaderQuantification, Local, Message, MessageQuantification, Quantifier
 
 
@@ -33,11 +38,9 @@ def quantify_messages(part: MessageQuantification, body: str, layout: Layout, ro
 def quantify_leaders(part: LeaderQuantification, body: str, layout: Layout, rows: str) -> str:
     """Return a C expression that quantifies `body` over all past and present leaders and their tokens."""
     loop = _QuantifierLoop(part.quantifier, body)
-    leader = layout.model.protocol.leader
-    assert leader is not None
-    index = layout.model.kind_index[leader.kind]
+    index = layout.model.kind_index[kind_of(part.process.type)]
     token = f"            const int64_t {local_name(part.token)} = (int64_t)cell;\n            {loop.test}\n"
-    bits = _emit_bit_loop(layout.rows[index].blocks["led"], loop, token)
+    bits = _emit_bit_loop(layout.rows[index].get_block("led"), loop, token)
     return loop.wrap(_emit_row_loop(layout, index, rows, part.process, loop, bits))
 
 
@@ -64,22 +67,22 @@ def _emit_row_loop(layout: Layout, index: int, rows: str, process: Local, loop: 
     name = local_name(process)
     return (
         f"    for (int64_t {name} = 0; {name} < {layout.model.sizes[index]} && {loop.goes_on}; {name}++) {{\n"
-        f"        const uint64_t *row = {rows} + {layout.offsets[index]} + {name} * {layout.rows[index].words};\n"
+        f"        const uint64_t *row = {emit_row_address(layout, index, name, rows)};\n"
         f"{inner}    }}\n"
     )
 
 
 def _emit_bit_loop(block: Block, loop: _QuantifierLoop, inner: str) -> str:
     """Return a C loop over the set bits of a block of `row`, which binds `cell` to the index of each."""
+    # `emit_word_loop` would unroll the loop, so the code would grow exponentially with nested quantifiers.
     words = (block.count + block.per_word - 1) // block.per_word
-    bit_mask, last = emit_mask(min(block.count, block.per_word)), emit_mask(block.count - (words - 1) * block.per_word)
-    if words > 1:
-        bit_mask = f"(word == {words - 1} ? {last} : {bit_mask})"
+    full, last = emit_mask(block.per_word), emit_mask(block.count - (words - 1) * block.per_word)
+    count, first, shift, per_word = map(emit_number, (words, block.word, block.shift, block.per_word))
+    bits = f"row[{first} + word] >> {shift} & (word + 1 == {count} ? {last} : {full})"
     return (
-        f"        for (uint64_t word = 0; word < {words}; word++)\n"
-        f"        for (uint64_t bits = row[{block.word} + word] >> {block.shift} & {bit_mask}; bits && {loop.goes_on}; "
-        "bits &= bits - 1) {\n"
-        f"            const uint64_t cell = word * {block.per_word} + (uint64_t)__builtin_ctzll(bits); (void)cell;\n"
+        f"        for (int64_t word = 0; word < {count}; word++)\n"
+        f"        for (uint64_t bits = {bits}; bits && {loop.goes_on}; bits &= bits - 1) {{\n"
+        f"            const uint64_t cell = word * {per_word} + (uint64_t)__builtin_ctzll(bits); (void)cell;\n"
         f"{inner}        }}\n"
     )
 
@@ -121,14 +124,15 @@ def _emit_link_loops(
 
         Empty cells have code 0, which matches no message.
         """
-        low, count = codes[of]
+        low, count = map(emit_bits, codes[of])
+        channel = emit_number(layout.model.channel)
         at, code = fresh_name("i"), fresh_name("c")
         same = f" || {at} == {excluded}" if excluded else ""
         names = tuple(local_name(parameter) for parameter in parameters)
         return (
-            f"        for (int64_t {at} = {first}; {at} < {layout.model.channel} && {loop.goes_on}; {at}++) {{\n"
+            f"        for (int64_t {at} = {first}; {at} < {channel} && {loop.goes_on}; {at}++) {{\n"
             f"            const uint64_t {code} = cell_{message.sender}___{message.receiver}(row, {receiver}, {at});\n"
-            f"            if ({code} < {low} || {code} >= {low + count}{same}) continue;\n"
+            f"            if ({code} < {low} || {code} >= {low} + {count}{same}) continue;\n"
             "            "
             f"{emit_decode_arguments(layout, layout.model.protocol.message(of), f'({code} - {low})', names)}\n"
             f"{inner(at)}        }}\n"

@@ -2,8 +2,8 @@
  * compiled after search.c if MODEL_LIVENESS is defined; see modelcheck/liveness.
  *
  * The model's code must also define:
- *   model_subjects[property]                  number of processes that its goals range over; 1 if there are none
- *   model_holds(state, which, me)             whether goal `which` of `model_property` holds for process `me`
+ *   MODEL_SUBJECTS                            number of processes that the goals range over; 1 if there are none
+ *   model_holds(state, which, me)             whether goal `which` holds for process `me`
  *   model_silenced(state, gone, phase, out)   the state with the processes in the mask `gone` permanently down
  *                                             and all others connected
  *   model_without_messages(state, out)        the state with an empty monotonic message set; not canonical
@@ -31,7 +31,7 @@ struct edges {
 
 struct graph {
     struct options options;
-    int property, symmetric, rebasing, leaving, levelling;
+    int symmetric, rebasing, leaving, levelling;
     int loses_messages; /* whether seeds start with an empty message set */
     struct search *lister; /* expands one state at a time */
     _Atomic int cancel;
@@ -179,10 +179,9 @@ static uint32_t state_add(struct graph *g, const uint64_t *state, uint32_t paren
     return (uint32_t)g->count++;
 }
 
-static int holds(const struct graph *g, const uint64_t *state, uint32_t which)
+static int holds(const uint64_t *state, uint32_t which)
 {
-    model_property = g->property;
-    for (int64_t me = 0; me < model_subjects[g->property]; me++)
+    for (int64_t me = 0; me < MODEL_SUBJECTS; me++)
         if (!model_holds(state, which, me))
             return 0;
     return 1;
@@ -201,7 +200,6 @@ static int list_has_room(struct graph *g, uint64_t wanted)
 static void modes_of(const struct graph *g)
 {
     switch_model_code();
-    model_property = g->property;
     model_symmetric = g->symmetric;
     model_rebasing = g->rebasing;
     model_leaving = g->leaving;
@@ -382,14 +380,13 @@ API void graph_free(struct graph *g)
     free(g);
 }
 
-API struct graph *graph_new(const struct options *options, int property, int symmetric, int rebasing)
+API struct graph *graph_new(const struct options *options, int symmetric, int rebasing)
 {
     const struct options one = {.threads = 1, .memory_bytes = 1};
     struct graph *g = calloc(1, sizeof *g);
     if (!g)
         return NULL;
     g->options = *options;
-    g->property = property;
     g->symmetric = symmetric;
     g->rebasing = rebasing;
     g->lister = search_new(&one);
@@ -546,7 +543,7 @@ static int dive_enter(struct graph *g, struct dive *d, uint32_t number, int phas
             const uint32_t known = state_find(g, listed_at(g, i));
             if (known != NOBODY && g->flags[known] & GOOD)
                 return 1;
-            if (known == NOBODY && holds(g, listed_at(g, i), 0))
+            if (known == NOBODY && holds(listed_at(g, i), 0))
                 return 1;
             copy_state(d->arena + d->arena_count++ * MODEL_WORDS, listed_at(g, i));
         }
@@ -649,7 +646,7 @@ static int settle_rest(struct graph *g, uint64_t seeds, int phase)
         const uint32_t number = waiting[done];
         uint64_t source[MODEL_WORDS];
         copy_state(source, state_at(g, number));
-        if (holds(g, source, 0)) {
+        if (holds(source, 0)) {
             g->flags[number] |= GOOD;
             continue;
         }
@@ -685,7 +682,7 @@ API int graph_recover(struct graph *g, int phase, struct recovery *out)
     struct dive d = {0};
     uint64_t vain = 0;
     for (uint64_t i = 0; i < seeds; i++)
-        if (holds(g, state_at(g, i), 0))
+        if (holds(state_at(g, i), 0))
             g->flags[i] |= GOOD;
     for (uint64_t i = 0; i < seeds && !g->status && vain < DIVES; i++)
         if (!(g->flags[i] & GOOD) && !dive_from(g, &d, (uint32_t)i, phase))
@@ -758,7 +755,7 @@ API int graph_steps_of_all(struct graph *g, int phase, int apart, int until, uin
         const uint64_t number = g->next;
         uint64_t source[MODEL_WORDS];
         copy_state(source, state_at(g, number));
-        if (until && holds(g, source, 1))
+        if (until && holds(source, 1))
             continue;
         if (!expand_state(g, source, phase))
             return g->status;

@@ -1,6 +1,21 @@
 /* Definitions and helper functions that all generated models use. */
 #include <string.h>
 
+/* Unrolling a loop pays only if its length is a constant. */
+#ifdef MODEL_PARAMETERIZED
+#define UNROLL
+#else
+#define UNROLL _Pragma("GCC unroll 8")
+#endif
+
+#define ROW_BYTES (ROW_WORDS * sizeof(uint64_t))
+#define PUT_BITS(target, shift, mask, value) \
+    do { \
+        register uint64_t *const put_word = &(target); \
+        register const uint64_t put_shift = (shift); \
+        *put_word = (*put_word & ~((mask) << put_shift)) | (uint64_t)(value) << put_shift; \
+    } while (0)
+
 #define NONE INT64_C(-1)
 #define NO_NUMBER INT64_MIN
 
@@ -16,16 +31,21 @@ static void model_canonical(const uint64_t *in, uint64_t *out);
 /* The engine calls this where it can switch to another build of the model. A single translation unit has only one. */
 #define switch_model_code() (void)0
 
+#define REBASE_DROPPING_STALE 2 /* also drop messages with a number below that of every process */
+
 #ifdef MODEL_LIVENESS
 static int model_phase;
 static uint32_t model_label; /* label of the current step; see modelcheck/native/labels.py */
 static uint32_t model_shifts; /* bit mask of the epochs that the step has shifted */
-static int model_property;  /* which of the program's liveness properties is checked */
 static int model_symmetric = 1; /* whether symmetry reduction is on */
-#define REBASE_DROPPING_STALE 2 /* also drop messages with a number below that of every process */
 static int model_rebasing = 1;  /* whether epochs are shifted: 0, 1 or REBASE_DROPPING_STALE */
 static int model_leaving = 0;   /* whether in-flight messages to crashed processes are dropped */
 static int model_levelling = 0; /* whether epochs ignore crashed processes */
+#else
+#define model_symmetric 1
+#define model_rebasing 1
+#define model_leaving 0
+#define model_levelling 0
 #endif
 
 /* Set when a product overflows, which invalidates the search. It is behind a pointer so that all builds of a model can
@@ -38,8 +58,10 @@ static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, 
     struct pending *p = &w->pending[w->count];
     pending_set(p, state);
 #ifdef MODEL_LIVENESS
-    step = model_label | model_shifts << SHIFT_BITS;
-    model_shifts = 0;
+    if (MODEL_HAS_GOALS) {
+        step = model_label | model_shifts << SHIFT_BITS;
+        model_shifts = 0;
+    }
 #endif
     p->step = step;
     p->seen = (uint32_t)seen;
@@ -49,6 +71,13 @@ static inline void emit(struct worker *w, const uint64_t *state, uint32_t step, 
     w->steps++;
     if (++w->count == BATCH)
         worker_flush(w);
+}
+
+static inline void bound_reached(struct worker *w, uint32_t bound)
+{
+    w->bounds |= UINT64_C(1) << bound;
+    if (MODEL_HAS_GOALS)
+        step_cut(w);
 }
 
 static inline int64_t times(int64_t a, int64_t b)
@@ -74,11 +103,6 @@ static inline int64_t unpacked_option(uint64_t code, int64_t low)
 static inline uint64_t code_between(int64_t value, int64_t low, int64_t size)
 {
     return value <= low ? 0 : value - low >= size ? (uint64_t)size : (uint64_t)(value - low);
-}
-
-static inline void set_bit(uint64_t *row, uint32_t word, uint32_t shift, uint32_t per_word, int64_t cell)
-{
-    row[word + (uint64_t)cell / per_word] |= UINT64_C(1) << (shift + (uint64_t)cell % per_word);
 }
 
 /* Return whether any bit above position `bit` is set. */

@@ -18,19 +18,18 @@ struct model_code {
     void (*expand)(struct worker *w, const uint64_t *state);
     void (*check)(struct worker *w, const uint64_t *state);
     void (*canonical)(const uint64_t *in, uint64_t *out);
-#ifdef MODEL_LIVENESS
+    /* The remaining entries are zero in a build that runs only safety searches. */
     uint32_t actions, tick;
-    const int *subjects;
-    int *property, *phase, *symmetric, *rebasing, *leaving, *levelling;
+    int subjects;
+    int *phase, *symmetric, *rebasing, *leaving, *levelling;
     uint32_t *label, *shifts;
     int (*holds)(const uint64_t *state, uint32_t which, int64_t me);
     void (*silenced)(const uint64_t *state, uint64_t gone, int phase, uint64_t *out);
     void (*without_messages)(const uint64_t *state, uint64_t *out);
     int (*is_not_asked)(const uint64_t *state, uint64_t gone);
-#endif
 };
 
-extern const struct model_code linked_model __attribute__((visibility("hidden")));
+extern struct model_code linked_model __attribute__((visibility("hidden")));
 
 /* The engine's `worker_flush` and `step_cut`, for the model's unit. */
 void engine_flush(struct worker *w);

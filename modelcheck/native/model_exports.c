@@ -7,36 +7,42 @@ static void step_cut(struct worker *w) { engine_step_cut(w); }
 #endif
 #endif
 
-const struct model_code linked_model = {
-    .words = MODEL_WORDS,
-    .properties = MODEL_PROPERTIES,
-    .covers = MODEL_COVERS,
-    .bounds = MODEL_BOUNDS,
-    .worker_bytes = MODEL_WORKER_BYTES,
-    .scratch_bytes = MODEL_SCRATCH_BYTES,
-    .property_kinds = model_property_kinds,
-    .overflow_pointer = &overflow_flag,
-    .initial = model_initial,
-    .expand = model_expand,
-    .check = model_check,
-    .canonical = model_canonical,
-#ifdef MODEL_LIVENESS
-    .actions = MODEL_ACTIONS,
-    .tick = MODEL_TICK,
-    .subjects = model_subjects,
-    .property = &model_property,
-    .phase = &model_phase,
-    .symmetric = &model_symmetric,
-    .rebasing = &model_rebasing,
-    .leaving = &model_leaving,
-    .levelling = &model_levelling,
-    .label = &model_label,
-    .shifts = &model_shifts,
-    .holds = model_holds,
-    .silenced = model_silenced,
-    .without_messages = model_without_messages,
-    .is_not_asked = model_is_not_asked,
-#endif
-};
+struct model_code linked_model;
 
-API const struct model_code *model_code_get(void) { return &linked_model; }
+/* Fill in the table. Call this after `model_configure`, if the library has that function, and before the engine. */
+API const struct model_code *model_code_init(void)
+{
+    if (linked_model.words) /* a running search may be reading the table */
+        return &linked_model;
+    linked_model = (struct model_code){
+        .words = MODEL_WORDS,
+        .properties = MODEL_PROPERTIES,
+        .covers = MODEL_COVERS,
+        .bounds = MODEL_BOUNDS,
+        .worker_bytes = MODEL_WORKER_BYTES,
+        .scratch_bytes = MODEL_SCRATCH_BYTES,
+        .property_kinds = model_property_kinds,
+        .overflow_pointer = &overflow_flag,
+        .initial = model_initial,
+        .expand = model_expand,
+        .check = model_check,
+        .canonical = model_canonical,
+#ifdef MODEL_LIVENESS
+        .actions = MODEL_ACTIONS,
+        .tick = MODEL_TICK,
+        .subjects = MODEL_SUBJECTS,
+        .phase = &model_phase,
+        .symmetric = &model_symmetric,
+        .rebasing = &model_rebasing,
+        .leaving = &model_leaving,
+        .levelling = &model_levelling,
+        .label = &model_label,
+        .shifts = &model_shifts,
+        .holds = model_holds,
+        .silenced = model_silenced,
+        .without_messages = model_without_messages,
+        .is_not_asked = model_is_not_asked,
+#endif
+    };
+    return &linked_model;
+}

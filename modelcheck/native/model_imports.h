@@ -32,11 +32,9 @@ static inline void switch_model_code(void)
 static void worker_flush(struct worker *w);
 void engine_flush(struct worker *w) { worker_flush(w); }
 
-#ifdef MODEL_LIVENESS
 #define MODEL_ACTIONS linked_model.actions
 #define MODEL_TICK linked_model.tick
-#define model_subjects linked_model.subjects
-#define model_property (*active_code->property)
+#define MODEL_SUBJECTS linked_model.subjects
 #define model_phase (*active_code->phase)
 #define model_symmetric (*active_code->symmetric)
 #define model_rebasing (*active_code->rebasing)
@@ -51,4 +49,3 @@ void engine_flush(struct worker *w) { worker_flush(w); }
 
 static void step_cut(struct worker *w);
 void engine_step_cut(struct worker *w) { step_cut(w); }
-#endif

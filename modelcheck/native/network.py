@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.native.rows import get, put
+from oneleader.modelcheck.native.parameters import emit_if, emit_number
+from oneleader.modelcheck.native.rows import (
+    emit_row_address,
+    get,
+    put,
+)
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.native.values import c_type, from_code
@@ -17,7 +22,7 @@ def emit_decode_arguments(layout: Layout, message: Message, index: str, names: t
     rest = index
     for position in reversed(range(len(message.parameters))):
         of = message.parameters[position][1]
-        size = layout.argument_size(message, position)
+        size = emit_number(layout.argument_size(message, position))
         code = f"{rest} % {size}" if position else rest
         lines.append(f"const {c_type(of)} {names[position]} = {from_code(of, code)};")
         rest = f"{rest} / {size}"
@@ -30,24 +35,22 @@ def emit_partition_helpers(layout: Layout) -> Iterator[str]:
         return
     names = [kind.name for kind in layout.model.protocol.kinds]
     kind_rows = [
-        (name, f"{layout.offsets[i]} + k * {layout.rows[i].words}", layout.model.sizes[i])
-        for i, name in enumerate(names)
+        (name, emit_row_address(layout, i, "k", "rows"), layout.model.sizes[i]) for i, name in enumerate(names)
     ]
     yield (
         "static void normalise_sides(uint64_t *rows)\n{\n"
         f"    if (!{names[0]}___side(rows))\n        return;\n"
         + "\n".join(
-            f"    for (int k = 0; k < {size}; k++)\n"
-            f"        set_{name}___side(rows + {offset}, !{name}___side(rows + {offset}));"
-            for name, offset, size in kind_rows
+            f"    for (int k = 0; k < {size}; k++)\n        set_{name}___side({row}, !{name}___side({row}));"
+            for name, row, size in kind_rows
         )
         + "\n}"
     )
     yield (
         "static inline uint64_t side_signature(const uint64_t *rows, int64_t side)\n{\n    uint64_t same = 0;\n"
         + "\n".join(
-            f"    for (int k = 0; k < {size}; k++)\n        same += {name}___side(rows + {offset}) == side;"
-            for name, offset, size in kind_rows
+            f"    for (int k = 0; k < {size}; k++)\n        same += {name}___side({row}) == side;"
+            for name, row, size in kind_rows
         )
         + "\n    return same << 56;\n}"
     )
@@ -65,15 +68,16 @@ def emit_link_helpers(layout: Layout) -> Iterator[str]:
             if block is None:
                 continue
             name = f"{kind.name}___{receiver.name}"
-            cell = f"to * {model.channel} + i"
+            channel = emit_number(model.channel)
+            cell = f"to * {channel} + i"
             yield (
                 f"static inline uint64_t cell_{name}(const uint64_t *row, int64_t to, int64_t i)\n"
                 f"{{ return {get(block, 'row', cell)}; }}\n"
                 f"static inline void put_cell_{name}(uint64_t *row, int64_t to, int64_t i, uint64_t code)\n"
                 f"{{ {put(block, 'row', 'code', cell)} }}"
             )
-            lower = f"LIMIT({model.lower_channel}, {model.channel})" if model.lower_channel else str(model.channel)
-            words = {"LINK": name, "CHANNEL": model.channel, "FULL": lower, "REORDERS": int(model.network.reordering)}
+            lower = f"LIMIT({emit_number(model.lower_channel or model.channel)}, {channel})"
+            words = {"LINK": name, "CHANNEL": channel, "FULL": lower, "REORDERS": int(model.network.reordering)}
             yield read_c_source("link.c", words)
 
 
@@ -87,18 +91,17 @@ def emit_drop_undeliverable(layout: Layout) -> str:
     for index, kind in enumerate(model.protocol.kinds):
         for other, receiver in enumerate(model.protocol.kinds):
             block = layout.rows[index].blocks.get(f"link_{receiver.name}")
-            if block is None or not layout.has_crash:
+            if block is None:
                 continue
-            to = f"(rows + {layout.offsets[other]} + to * {layout.rows[other].words})"
-            row = f"(rows + {layout.offsets[index]} + j * {layout.rows[index].words})"
+            to, row = emit_row_address(layout, other, "to", "rows"), emit_row_address(layout, index, "j", "rows")
             lines.append(
                 f"    for (int64_t to = 0; to < {model.sizes[other]}; to++)\n"
                 f"        if (!{receiver.name}___up({to}))\n"
                 f"            for (int64_t j = 0; j < {model.sizes[index]}; j++)\n"
-                f"                for (int64_t i = 0; i < {model.channel}; i++)\n"
+                f"                for (int64_t i = 0; i < {emit_number(model.channel)}; i++)\n"
                 f"                    put_cell_{kind.name}___{receiver.name}({row}, to, i, 0);"
             )
-    body = "\n".join(lines)
+    body = emit_if(layout.has_crash, "\n".join(lines))
     return (
         f"static __attribute__((unused)) void drop_what_goes_nowhere(uint64_t *rows)\n{{\n    (void)rows;\n{body}\n}}"
     )

@@ -82,11 +82,6 @@ def prepare(key: object, compute: Callable[[], T]) -> T:
     return result
 
 
-def is_prepared(key: object) -> bool:
-    scope = _scope.get()
-    return scope is not None and any(saved_key == key for saved_key, _ in scope.results)
-
-
 def take_prepared(key: object, compute: Callable[[], T]) -> T:
     """Return the result that `prepare` saved for `key`, or else `compute()`."""
     scope = _scope.get()

@@ -1,14 +1,23 @@
 """Arrange a model's C code and the engine into translation units.
 
 A single unit is the fastest, because the compiler specializes the engine for the model. Two units are much quicker to
-build, because the engine's unit is the same for nearly all models and is compiled only once.
+build, because the engine's unit is the same for nearly all models and is compiled only once. The model's unit can
+be parameterized as well, so that it is the same for all bounds and properties; see `parameters`.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cached_property
 
 from oneleader.modelcheck.native.labels import SHIFT_BITS, SORT_BITS, ActionKind
+from oneleader.modelcheck.native.parameters import (
+    ParameterizedCode,
+    emit_number,
+    parameterize,
+    round_up_capacity,
+    specialize,
+)
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.spec.immutable import immutable
 
@@ -32,7 +41,8 @@ class Program:
 
     Attributes:
         macros: Definitions that describe the model.
-        model: The functions that were emitted for the model.
+        model: The functions that were emitted for the model. Like `macros` and `extensions`, this is a template.
+        is_shared: Whether the template can be parameterized.
         engine_macros: Definitions that select a variant of the engine, such as hash compaction.
         extensions: Code that follows the engine and uses its internals.
     """
@@ -41,6 +51,7 @@ class Program:
     macros: str
     model: str
     has_liveness: bool = False
+    is_shared: bool = False
     engine_macros: tuple[str, ...] = ()
     extensions: tuple[str, ...] = ()
 
@@ -58,50 +69,54 @@ class Program:
     @property
     def text(self) -> str:
         """The program as one translation unit."""
-        return _join(self._model(), self._engine(), *self.extensions)
+        return _join(
+            self._specialized_model, _engine(has_liveness=self.has_liveness), *map(specialize, self.extensions)
+        )
 
     @property
     def model_unit(self) -> str:
         """The translation unit of the model, to be linked with `engine_unit`."""
-        return _join("#define SEPARATE_ENGINE", self._capacities(), self._model(), _exports())
+        return _join("#define SEPARATE_ENGINE", self._capacities(), self._specialized_model, _exports())
+
+    @property
+    def shared_unit(self) -> ParameterizedCode:
+        """As `model_unit`, with run-time parameters. The same code serves safety and liveness searches."""
+        return parameterize(
+            _join("#define SEPARATE_ENGINE", self._capacities(), _liveness_macros(), self._model(), _exports())
+        )
 
     @property
     def engine_unit(self) -> str:
         """The translation unit of the engine, which reads the model's dimensions at run time."""
         headers = map(read_c_source, ("model_code.h", "model_imports.h", "search.h"))
-        return _join(self._capacities(), self._liveness_macros(), *headers, self._engine())
+        return _join(self._capacities(), _liveness_macros(), *headers, _engine(has_liveness=True))
 
     @property
     def combined_unit(self) -> str:
         """As `text`, with the data layout of the separate units, so that it can take over a search from them."""
         return _join(self._capacities(), self.text, _exports())
 
+    @cached_property
+    def _specialized_model(self) -> str:
+        return _join(_liveness_macros() if self.has_liveness else "", specialize(self._model()))
+
     def _model(self) -> str:
         sizes = self.dimensions
         dimensions = (
-            f"#define MODEL_WORDS {sizes.words}\n#define MODEL_PROPERTIES {sizes.properties}\n"
+            f"#define MODEL_WORDS {emit_number(sizes.words)}\n"
+            f"#define MODEL_PROPERTIES {emit_number(sizes.properties)}\n"
             f"#define MODEL_COVERS {sizes.covers}\n#define MODEL_BOUNDS {sizes.bounds}"
         )
-        macros = self._liveness_macros(), dimensions, self.macros, *self.engine_macros
+        macros = dimensions, self.macros, *self.engine_macros
         return _join(*macros, read_c_source("search.h"), read_c_source("model.h"), self.model)
-
-    def _engine(self) -> str:
-        liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c") if self.has_liveness else ()
-        return _join(*map(read_c_source, ("search.c", *liveness)))
-
-    def _liveness_macros(self) -> str:
-        if not self.has_liveness:
-            return ""
-        values = {"MODEL_LIVENESS": 1, "SORT_BITS": SORT_BITS, "SHIFT_BITS": SHIFT_BITS}
-        return _define(values | {f"SORT_{sort.name}": int(sort) for sort in ActionKind})
 
     def _capacities(self) -> str:
         sizes = self.dimensions
         return _define(
             {
-                "STATE_CAPACITY": _round_up(sizes.words, MIN_STATE_CAPACITY),
-                "PROPERTY_CAPACITY": _round_up(sizes.properties, MIN_PROPERTY_CAPACITY),
-                "COVER_CAPACITY": _round_up(-(-sizes.covers // 64), MIN_COVER_CAPACITY),
+                "STATE_CAPACITY": round_up_capacity(sizes.words, MIN_STATE_CAPACITY),
+                "PROPERTY_CAPACITY": round_up_capacity(sizes.properties, MIN_PROPERTY_CAPACITY),
+                "COVER_CAPACITY": round_up_capacity(-(-sizes.covers // 64), MIN_COVER_CAPACITY),
             }
         )
 
@@ -110,8 +125,14 @@ def _exports() -> str:
     return _join(read_c_source("model_code.h"), read_c_source("model_exports.c"))
 
 
-def _round_up(length: int, minimum: int) -> int:
-    return max(minimum, 1 << (length - 1).bit_length())
+def _engine(*, has_liveness: bool) -> str:
+    liveness = ("liveness_checkpoint.c", "liveness.c", "bounded_response.c") if has_liveness else ()
+    return _join(*map(read_c_source, ("search.c", *liveness)))
+
+
+def _liveness_macros() -> str:
+    values = {"MODEL_LIVENESS": 1, "SORT_BITS": SORT_BITS, "SHIFT_BITS": SHIFT_BITS}
+    return _define(values | {f"SORT_{sort.name}": int(sort) for sort in ActionKind})
 
 
 def _define(values: dict[str, int]) -> str:

@@ -2,59 +2,74 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import product
+from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.native.property_switch import emit_property_switch
-from oneleader.modelcheck.native.rows import block_masks, get
-from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType, encode
+from oneleader.modelcheck.native.parameters import emit_bits, emit_capacity, emit_each, emit_if, emit_number, emit_table
+from oneleader.modelcheck.native.rows import (
+    block_masks,
+    emit_row_address,
+    get,
+)
+from oneleader.modelcheck.native.state_layout import EMPTY_BLOCK, Block, Layout, SentMessageType, encode
 from oneleader.modelcheck.semantics.model import Name, Packet
 from oneleader.spec.protocol import ProcessKind
-from oneleader.spec.types import EnumType, MapType
+from oneleader.spec.types import MapType
 
 
-def emit_reductions(layout: Layout, by_property: Sequence[Reductions]) -> Iterator[str]:
-    """Yield the C functions that apply the reductions. A program for safety has a single entry in `by_property`.
+def emit_reductions(layout: Layout, reductions: Reductions) -> Iterator[str]:
+    """Yield the C functions that apply the reductions.
 
     `settle_KIND(row)` resets the dead variables of a process, `forget(rows)` drops dead messages, and
     `settle_all(rows)` does both for a whole state.
     """
     kinds = layout.model.protocol.kinds
     for index, kind in enumerate(kinds):
-        resets = emit_property_switch([_emit_settle(layout, index, kind, active) for active in by_property])
+        resets = _emit_settle(layout, index, kind, reductions)
         yield f"static inline void settle_{kind.name}(uint64_t *row)\n{{\n    (void)row;\n{resets}\n}}"
-    drops = emit_property_switch(["\n".join(_emit_forget(layout, active.messages)) for active in by_property])
-    yield f"static {'' if drops else 'inline '}void forget(uint64_t *rows)\n{{\n    (void)rows;\n{drops}\n}}"
+    yield f"static void forget(uint64_t *rows)\n{{\n    (void)rows;\n{_emit_forget(layout, reductions.messages)}\n}}"
     lines = []
     for index, kind in enumerate(kinds):
-        row = f"rows + {layout.offsets[index]} + i * {layout.rows[index].words}"
+        row = emit_row_address(layout, index, "i", "rows")
         lines.append(f"    for (int i = 0; i < {layout.model.sizes[index]}; i++)\n        settle_{kind.name}({row});")
     yield "static void settle_all(uint64_t *rows)\n{\n" + "\n".join(lines) + "\n    forget(rows);\n}"
 
 
-def _emit_settle(layout: Layout, index: int, kind: ProcessKind, active: Reductions) -> str:
-    """Return C statements that reset dead variables. They evaluate all conditions before they change anything."""
+class _Reset(NamedTuple):
+    """One word of a variable, which is dead if the entry of `is_dead` for the value of `control` is 1."""
+
+    control: Block
+    is_dead: list[int]
+    word: int
+    mask: int
+    initial: int
+
+
+def _emit_settle(layout: Layout, index: int, kind: ProcessKind, reductions: Reductions) -> str:
+    """Return C statements that reset dead variables. They evaluate all conditions in the unchanged row."""
     row = layout.rows[index]
-    tests: list[str] = []
-    actions: list[str] = []
-    for rule in active.variables:
+    resets = []
+    for rule in reductions.variables:
         if rule.kind != kind.name:
             continue
-        control = kind.variable(rule.control)
-        codes = sorted(encode(control.type, value) for value in rule.values)
-        width = len(control.type.values) if isinstance(control.type, EnumType) else 2
-        value = get(row.blocks[f"var_{rule.control}"], "row")
-        name = f"dead{len(tests)}"
-        if len(codes) == width:
-            tests.append(f"    const int {name} = 1;")
-        else:
-            tests.append(f"    const int {name} = {hex(sum(1 << code for code in codes))} >> {value} & 1;")
-        for word, mask, initial in _initial_bits(layout, row.blocks[f"var_{rule.variable}"], kind, rule.variable):
-            bits = f"row[{word}] = (row[{word}] & ~UINT64_C({hex(mask)})) | UINT64_C({hex(initial)});"
-            actions.append(f"    if ({name}) {bits}")
-    return "\n".join([*tests, *actions])
+        control = row.blocks[f"var_{rule.control}"]
+        codes = {encode(kind.variable(rule.control).type, value) for value in rule.values}
+        is_dead = [int(code in codes) for code in range(1 << control.width)]
+        words = _initial_bits(layout, row.blocks[f"var_{rule.variable}"], kind, rule.variable)
+        resets += [_Reset(control, is_dead, *word) for word in words]
+    copy = f"uint64_t before[{emit_capacity(row.words)}]; copy_words(before, row, {emit_number(row.words)});\n"
+    return emit_if(bool(resets), copy + emit_each(resets, _emit_reset, _Reset(EMPTY_BLOCK, [], 0, 0, 0)))
+
+
+def _emit_reset(reset: _Reset) -> str:
+    word = f"row[{emit_number(reset.word)}]"
+    return (
+        f"if ({emit_table(reset.is_dead, 8)}[{get(reset.control, 'before')}]) "
+        f"{word} = ({word} & ~{emit_bits(reset.mask)}) | {emit_bits(reset.initial)};"
+    )
 
 
 def _initial_bits(layout: Layout, block: Block, kind: ProcessKind, variable: str) -> list[tuple[int, int, int]]:
@@ -73,48 +88,54 @@ def _initial_bits(layout: Layout, block: Block, kind: ProcessKind, variable: str
 # Messages --------------------------------------------------------------------------------------------------------
 
 
-def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> Iterator[str]:
-    """Yield the tables and the statements of the C function `forget(rows)`.
+def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
+    """Return the statements of the C function `forget(rows)`.
 
     A message is dropped only if it is dead for all its receivers, according to every entry in `messages` for their
     process type. For each receiver, a table maps its local state to the masks of the messages that it still needs.
     """
     model = layout.model
-    if not any(of.dead for of in messages):
-        return
-    senders = [
-        (name, word)
+    if not model.network.is_growing_set:
+        return ""
+    sent_bits = {
+        (name, word): bits
         for index, names in enumerate(model.names)
-        for name in names
-        for word in range(layout.rows[index].words)
-        if _sent_bits(layout, index)[word]
-    ]
-    slots = {(name, word): number for number, (name, word) in enumerate(senders)}
-    lines = [f"    uint64_t needed[{len(senders)}] = {{0}};"]
+        for name, (word, bits) in product(names, enumerate(_sent_bits(layout, index)))
+        if bits
+    }
+    slots = {place: number for number, place in enumerate(sent_bits)}
+    count = emit_number(len(slots))
     masks: dict[tuple[int, ...], int] = {}
-    for index, kind in enumerate(model.protocol.kinds):
-        of_kind: list[DeadMessages | None] = [entry for entry in messages if entry.kind == kind.name]
-        for receiver, (part, of) in product(model.names[index], enumerate(of_kind or [None])):
-            row = f"(rows + {layout.offsets[index] + receiver.number * layout.rows[index].words})"
-            table = _build_needs_table(layout, receiver, of, slots, masks)
-            if of is None or len(set(table)) == 1:
-                masks_at = str(table[0])
-            else:
-                needs = f"needs_{kind.name}_{receiver.number}" + (f"_{part}" if part else "")
-                yield f"    static const uint16_t {needs}[] = {{{', '.join(map(str, table))}}};"
-                masks_at = f"{needs}[{_emit_local_state_index(layout, index, of, row)}]"
-            lines.append(
-                f"    {{ const uint64_t *m = still_needed[{masks_at}]; "
-                f"for (int i = 0; i < {len(senders)}; i++) needed[i] |= m[i]; }}"
-            )
-    rows = ", ".join("{" + ", ".join(f"UINT64_C({hex(m)})" for m in mask) + "}" for mask in masks)
-    yield f"    static const uint64_t still_needed[][{len(senders)}] = {{{rows}}};"
-    for number, (sender, word) in enumerate(senders):
-        index = model.kind_index[sender.kind]
-        position = layout.offsets[index] + sender.number * layout.rows[index].words + word
-        bits = _sent_bits(layout, index)[word]
-        lines.append(f"    rows[{position}] &= ~UINT64_C({hex(bits)}) | needed[{number}];")
-    yield from lines
+    lookups = []
+    for kind, names in zip(model.protocol.kinds, model.names, strict=True):
+        entries: list[DeadMessages | None] = [entry for entry in messages if entry.kind == kind.name]
+        for receiver, entry in product(names, entries or [None]) if any(item.dead for item in messages) else ():
+            lookups.append((receiver, entry, _build_needs_table(layout, receiver, entry, slots, masks)))
+
+    def emit_lookup(lookup: tuple[Name, DeadMessages | None, list[int]]) -> str:
+        return (
+            f"register const uint64_t *const masks = still_needed + {_emit_needs_lookup(layout, *lookup)} * {count};\n"
+            f"    for (register int64_t i = 0; i < {count}; i++) needed[i] |= masks[i];"
+        )
+
+    def emit_drop(drop: tuple[int, int, int]) -> str:
+        word, bits, slot = drop
+        return f"rows[{emit_number(word)}] &= ~{emit_bits(bits)} | needed[{emit_number(slot)}];"
+
+    drops = [(_find_row(layout, name) + word, bits, slots[name, word]) for (name, word), bits in sent_bits.items()]
+    body = f"""
+    const uint64_t *const still_needed = {emit_table(bits for mask in masks for bits in mask)};
+    uint64_t needed[{emit_capacity(len(slots))}];
+    memset(needed, 0, {count} * sizeof *needed);
+    {emit_each(lookups, emit_lookup, (Name(model.protocol.kinds[0].name, 0), None, []))}
+    {emit_each(drops, emit_drop, (0, 0, 0))}"""
+    return emit_if(bool(lookups), body)
+
+
+def _find_row(layout: Layout, process: Name) -> int:
+    """Return the index of the first word of a process's row."""
+    index = layout.model.kind_index[process.kind]
+    return layout.offsets[index] + process.number * layout.rows[index].words
 
 
 def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
@@ -124,25 +145,20 @@ def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
     """
     model = layout.model
     slots = {
-        (name, word): layout.offsets[index] + name.number * layout.rows[index].words + word
+        (name, word): _find_row(layout, name) + word
         for index, names in enumerate(model.names)
         for name in names
         for word in range(layout.rows[index].words)
     }
     masks: dict[tuple[int, ...], int] = {}
-    tables, cases = [], []
+    cases = []
     for number, receiver in enumerate(name for names in model.names for name in names):
-        index = model.kind_index[receiver.kind]
         of = next((entry for entry in messages if entry.kind == receiver.kind and entry.dead), None)
         table = _build_needs_table(layout, receiver, of, slots, masks)
-        row = f"(rows + {layout.offsets[index] + receiver.number * layout.rows[index].words})"
-        tables.append(f"static const uint16_t needs_of_{number}[] = {{{', '.join(map(str, table))}}};")
-        local = "0" if of is None else _emit_local_state_index(layout, index, of, row)
-        cases.append(f"    case {number}: at = needs_of_{number}[{local}]; break;")
+        cases.append(f"    case {number}: at = {_emit_needs_lookup(layout, receiver, of, table)}; break;")
     rows = ", ".join("{" + (", ".join(f"UINT64_C({hex(m)})" for m in mask) or "0") + "}" for mask in masks)
     return "\n".join(
         [
-            *tables,
             f"static const uint64_t needed_bits[][ROW_WORDS] = {{{rows}}};",
             "static inline void needed_by(uint32_t p, const uint64_t *rows, uint64_t *bits)\n{",
             "    uint32_t at = 0;\n    switch (p) {",
@@ -175,13 +191,22 @@ def _sent_bits(layout: Layout, index: int) -> list[int]:
     return masks
 
 
-def _emit_local_state_index(layout: Layout, index: int, of: DeadMessages, row: str) -> str:
-    """Return a C expression for the index of a receiver's local state in its table."""
-    number = "0"
-    for variable, domain in zip(of.variables, of.domains, strict=True):
-        value = get(layout.rows[index].blocks[f"var_{variable}"], row)
-        number = value if number == "0" else f"({number}) * {len(domain)} + {value}"
-    return number
+def _emit_needs_lookup(layout: Layout, receiver: Name, entry: DeadMessages | None, table: list[int]) -> str:
+    """Return a C expression for the element of `table` that belongs to the receiver's local state."""
+    blocks = layout.rows[layout.model.kind_index[receiver.kind]].blocks
+    variables = [] if entry is None else list(zip(entry.variables, entry.domains, strict=True))
+    if len(set(table)) == 1:
+        variables, table = [], table[:1]
+
+    def emit_digit(digit: tuple[Block, int]) -> str:
+        block, radix = digit
+        return f"local = local * {emit_number(radix)} + {get(block, 'row')};"
+
+    digits = emit_each(
+        [(blocks[f"var_{name}"], len(domain)) for name, domain in variables], emit_digit, (EMPTY_BLOCK, 1)
+    )
+    row = f"const uint64_t *const row = rows + {emit_number(_find_row(layout, receiver))}; (void)row;"
+    return f"({{ {row} register uint64_t local = 0;\n    {digits} {emit_table(table, 16)}[local]; }})"
 
 
 def _build_needs_table(

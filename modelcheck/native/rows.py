@@ -2,42 +2,91 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_if, emit_number
 from oneleader.modelcheck.native.state_layout import WORD_BITS, Block, Layout
 from oneleader.modelcheck.native.values import c_type, from_code, to_code
 from oneleader.spec.types import MapType, Type
 
 
 def emit_mask(bits: int) -> str:
-    return f"UINT64_C({hex((1 << bits) - 1)})"
+    return emit_bits((1 << bits) - 1)
 
 
-def emit_cell_position(block: Block, cell: str) -> tuple[str, str]:
-    """Return C expressions for the word and the shift of a cell."""
-    if block.count == 1 or not block.dims:
-        return str(block.word), str(block.shift)
-    if block.count <= block.per_word:
-        return str(block.word), f"({block.shift} + ({cell}) * {block.width})"
-    return f"{block.word} + ({cell}) / {block.per_word}", f"(({cell}) % {block.per_word} * {block.width})"
+def emit_row_address(layout: Layout, index: int, process: str, rows: str) -> str:
+    """Return a C expression for the row of a process, given the index of its type."""
+    offset = f" + {emit_number(layout.offsets[index])}" if index else ""
+    return f"({rows}{offset} + ({process}) * {emit_number(layout.rows[index].words)})"
 
 
-def get(block: Block, row: str, cell: str = "0") -> str:
+def emit_cell_position(block: Block, cell: str | int) -> tuple[str, str]:
+    """Return C expressions for the word and the shift of a cell, which is a C expression or a known index."""
+    first_word, first_shift = block.place(cell if isinstance(cell, int) else 0)
+    # A block without bits can start at the end of a full word, and C does not define a shift by that much.
+    word, shift = emit_number(first_word), emit_number(first_shift % WORD_BITS)
+    if isinstance(cell, int):
+        return word, shift
+    spans_words, per_word = emit_number(block.count > block.per_word), emit_number(block.per_word)
+    index, width = f"(uint64_t)({cell})", emit_number(block.width)
+    return (
+        f"{word} + ({spans_words} ? {index} / {per_word} : 0)",
+        f"({shift} + ({spans_words} ? {index} % {per_word} : {index}) * {width})",
+    )
+
+
+def get(block: Block, row: str, cell: str | int = 0) -> str:
     """Return a C expression for the content of a cell."""
-    if block.width == 0:
-        return "UINT64_C(0)"
     word, shift = emit_cell_position(block, cell)
     return f"({row}[{word}] >> {shift} & {emit_mask(block.width)})"
 
 
-def put(block: Block, row: str, value: str, cell: str = "0") -> str:
+def put(block: Block, row: str, value: str, cell: str | int = 0) -> str:
     """Return a C statement that sets a cell. The value must fit the cell's width."""
-    if block.width == 0:
-        return ";"
     word, shift = emit_cell_position(block, cell)
-    target = f"{row}[{word}]"
-    return f"{target} = ({target} & ~({emit_mask(block.width)} << {shift})) | (uint64_t)({value}) << {shift};"
+    return f"PUT_BITS({row}[{word}], {shift}, {emit_mask(block.width)}, {value});"
+
+
+def emit_set_bit(block: Block, row: str, cell: str) -> str:
+    """Return a C statement that sets a one-bit cell to 1."""
+    word, shift = emit_cell_position(block, "bit")
+    return f"{{ const uint64_t bit = {cell}; {row}[{word}] |= UINT64_C(1) << {shift}; }}"
+
+
+def emit_word_loop(block: Block, row: str, body: str) -> str:
+    """Return C code that runs `body` for each word of a block of one-bit cells.
+
+    It binds `bits` to the cells in that word, and `first_cell` to the index of the lowest of them.
+    """
+
+    def emit_word(first: int) -> str:
+        word, shift = emit_cell_position(block, first)
+        return (
+            f"uint64_t bits = {row}[{word}] >> {shift} & {emit_mask(min(block.per_word, block.count - first))};\n"
+            f"    const int64_t first_cell = {emit_number(first)};\n    {body}"
+        )
+
+    return emit_each(range(0, block.count, block.per_word), emit_word, 0)
+
+
+def emit_mask_loop(masks: Mapping[int, int], emit_body: Callable[[str, str], str]) -> str:
+    """Return C code for each non-zero mask. `emit_body` receives C expressions for the word and for its mask."""
+    words = [word for word, bits in masks.items() if bits]
+    return emit_each(words, lambda word: emit_body(emit_number(word), emit_bits(masks.get(word, 0))), 0)
+
+
+def emit_clear_masks(row: str, masks: Mapping[int, int]) -> str:
+    return emit_mask_loop(masks, lambda word, bits: f"{row}[{word}] &= ~{bits};")
+
+
+def merge_masks(parts: Iterable[Mapping[int, int]]) -> dict[int, int]:
+    """Return the union of masks, by word."""
+    masks: dict[int, int] = {}
+    for part in parts:
+        for word, bits in part.items():
+            masks[word] = masks.get(word, 0) | bits
+    return masks
 
 
 def block_masks(block: Block) -> dict[int, int]:
@@ -52,7 +101,7 @@ def block_masks(block: Block) -> dict[int, int]:
 def flat_cell(block: Block, indices: list[str]) -> str:
     cell = "0"
     for index, dim in zip(indices, block.dims, strict=True):
-        cell = index if cell == "0" else f"({cell}) * {dim.size} + ({index})"
+        cell = index if cell == "0" else f"({cell}) * {emit_number(dim.size)} + ({index})"
     return cell
 
 
@@ -64,7 +113,8 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
     for kind, row in zip(layout.model.protocol.kinds, layout.rows, strict=False):
         for variable in kind.variables:
             of: Type = variable.type
-            key, cell = "", "0"
+            key = ""
+            cell: str | int = 0
             if isinstance(of, MapType):
                 of = of.value
                 key, cell = ", int64_t key", "key"
@@ -78,28 +128,19 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
                 f"static inline void set_{name}(uint64_t *row{key}, {c_type(of)} value)\n"
                 f"{{ {put(block, 'row', to_code(of, 'value'), cell)} }}"
             )
-        flags = [f"armed_{timer.name}" for timer in kind.timers]
-        for flag in ["up", *flags, "side"]:
-            if flag in row.blocks:
-                block = row.blocks[flag]
-                yield (
-                    f"static inline int64_t {kind.name}___{flag}(const uint64_t *row)\n"
-                    f"{{ return (int64_t){get(block, 'row')}; }}"
-                )
-                yield (
-                    f"static inline void set_{kind.name}___{flag}(uint64_t *row, int64_t value)\n"
-                    f"{{ {put(block, 'row', 'value')} }}"
-                )
-            elif flag in flags:
-                yield (
-                    f"static inline int64_t {kind.name}___{flag}(const uint64_t *row) "
-                    f"{{ return {kind.name}___up(row); }}\n"
-                    f"static inline void set_{kind.name}___{flag}(uint64_t *row, int64_t value) "
-                    "{ (void)row; (void)value; }"
-                )
-            else:  # Without crashes every process is up, and without partitions all are on side 0.
-                head = f"static inline int64_t {kind.name}___{flag}(const uint64_t *row)"
-                yield f"{head} {{ (void)row; return {int(flag == 'up')}; }}"
+        # These are the values of flags without a bit. Such a timer is armed whenever its process is up.
+        defaults = {"up": "1", "side": "0"} | {f"armed_{timer.name}": f"{kind.name}___up(row)" for timer in kind.timers}
+        for flag, default in defaults.items():
+            block, has_bit = row.get_block(flag), flag in row.blocks
+            read = emit_if(has_bit, f"return (int64_t){get(block, 'row')};")
+            yield (
+                f"static inline int64_t {kind.name}___{flag}(const uint64_t *row)\n"
+                f"{{ (void)row; {read} return {default}; }}"
+            )
+            yield (
+                f"static inline void set_{kind.name}___{flag}(uint64_t *row, int64_t value)\n"
+                f"{{ (void)row; (void)value; {emit_if(has_bit, put(block, 'row', 'value'))} }}"
+            )
 
 
 class _Chunk(NamedTuple):
@@ -128,34 +169,32 @@ def _iter_chunks(layout: Layout) -> Iterator[_Chunk]:
 
 
 def emit_pack_functions(layout: Layout) -> str:
-    pack_lines = []
-    of_state: dict[int, list[str]] = {}
-    of_rows: dict[int, list[str]] = {}
-    for row, row_bit, word, bit, bits in _iter_chunks(layout):
-        is_last_chunk = row_bit + bits == layout.used[row]
-        source = f"rows[{row}]" if row_bit == 0 else f"rows[{row}] >> {row_bit}"
-        if not is_last_chunk:
-            source = f"({source} & {emit_mask(bits)})"
-        of_state.setdefault(word, []).append(f"({source}) << {bit}" if bit else f"({source})")
-        target = f"state[{word}] >> {bit}" if bit else f"state[{word}]"
-        of_rows.setdefault(row, []).append(
-            f"({target} & {emit_mask(bits)}) << {row_bit}" if row_bit else f"({target} & {emit_mask(bits)})"
-        )
-    for word in range(layout.words):
-        parts = (["OCCUPIED"] if word == 0 else []) + of_state.get(word, [])
-        pack_lines.append(f"    state[{word}] = {' | '.join(parts) or '0'};")
-    unpack_lines = [f"    rows[{row}] = {' | '.join(of_rows.get(row, [])) or '0'};" for row in range(layout.row_words)]
-    return "\n".join(
-        [
-            "static inline void pack(const uint64_t *rows, uint64_t *state)",
-            "{",
-            *pack_lines,
-            "    (void)rows;",
-            "}",
-            "static inline void unpack(const uint64_t *state, uint64_t *rows)",
-            "{",
-            *unpack_lines,
-            "    (void)state; (void)rows;",
-            "}",
-        ]
-    )
+    """Return the C functions `pack(rows, state)` and `unpack(state, rows)`."""
+
+    def emit_pack(chunk: _Chunk) -> str:
+        row_word, row_bit, word, bit, _ = map(emit_number, chunk)
+        # The unused bits of a row are 0, so its last chunk needs no mask.
+        is_last = chunk.length > 0 and chunk.row_bit + chunk.length == layout.used[chunk.row_word]
+        value = f"(rows[{row_word}] >> {row_bit} & {emit_mask(WORD_BITS if is_last else chunk.length)}) << {bit}"
+        return f"state[{word}] = bits = ({bit} ? bits : 0) | {value};"
+
+    def emit_unpack(chunk: _Chunk) -> str:
+        row_word, row_bit, word, bit, _ = map(emit_number, chunk)
+        return f"rows[{row_word}] |= (state[{word}] >> {bit} & {emit_mask(chunk.length)}) << {row_bit};"
+
+    chunks, placeholder = list(_iter_chunks(layout)), _Chunk(0, 0, 0, 0, 0)
+    return f"""
+static inline void pack(const uint64_t *restrict rows, uint64_t *restrict state)
+{{
+    register uint64_t bits = 0;
+    state[0] = bits;
+    {emit_each(chunks, emit_pack, placeholder)}
+    state[0] |= OCCUPIED;
+    (void)rows;
+}}
+static inline void unpack(const uint64_t *restrict state, uint64_t *restrict rows)
+{{
+    memset(rows, 0, ROW_BYTES);
+    {emit_each(chunks, emit_unpack, placeholder)}
+    (void)state;
+}}"""

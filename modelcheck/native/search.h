@@ -17,6 +17,8 @@
  *                                 after a step that is invisible to state properties (`seen` of emit() is 0)
  *   model_canonical(state, out)   computes the representative of the state's symmetry orbit
  *
+ * In a parameterized library, MODEL_WORDS and MODEL_PROPERTIES are not constants; see parameters.py.
+ *
  * With FINGERPRINT_KEYS (see fingerprints.py), the table stores a one-word fingerprint instead of the state.
  *
  * A packed state must have OCCUPIED set in its first word, because a free slot of the table is all zero. */
@@ -33,9 +35,10 @@ enum phase {
     CUT_OFF = 3 /* like LEFT, and their messages are no longer delivered */
 };
 #ifdef MODEL_LIVENESS
-#define LABEL(label) model_label = (uint32_t)(label)
-#define SHIFTED(epoch) model_shifts |= UINT32_C(1) << (epoch)
-#define LIMIT(lower, cap) (model_phase == FAULTY ? (lower) : (cap))
+/* A parameterized library also runs safety searches, whose threads must not write to these shared variables. */
+#define LABEL(label) (void)(MODEL_HAS_GOALS && (model_label = (uint32_t)(label)))
+#define SHIFTED(epoch) (void)(MODEL_HAS_GOALS && (model_shifts |= UINT32_C(1) << (epoch)))
+#define LIMIT(lower, cap) (MODEL_HAS_GOALS && model_phase == FAULTY ? (lower) : (cap))
 #else
 #define model_phase FAULTY
 #define LABEL(label) (void)0
@@ -217,9 +220,3 @@ static void step_cut(struct worker *w);
 #else
 #define step_cut(w) (void)0
 #endif
-
-static inline void bound_reached(struct worker *w, uint32_t bound)
-{
-    w->bounds |= UINT64_C(1) << bound;
-    step_cut(w);
-}

@@ -198,6 +198,10 @@ class Block:
         row[word] = row[word] & ~(mask << shift) | (value & mask) << shift
 
 
+EMPTY_BLOCK = Block("", (Dim(0),), 0, PlainValue())
+"""A block without cells. It stands for a block that the layout omits, in code that is compiled but does not run."""
+
+
 @immutable
 class Row:
     """The layout of one row. `used` is the number of bits in use in each word."""
@@ -208,6 +212,10 @@ class Row:
     @property
     def words(self) -> int:
         return len(self.used)
+
+    def get_block(self, name: str) -> Block:
+        """Return a block, or `EMPTY_BLOCK` if the row has none of that name."""
+        return self.blocks.get(name, EMPTY_BLOCK)
 
 
 def _lay_out_row(blocks: Iterable[Block]) -> Row:

@@ -8,6 +8,7 @@ from oneleader.modelcheck.native.deliveries import from_links, from_set
 from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.handler_calls import run
+from oneleader.modelcheck.native.parameters import emit_capacity
 from oneleader.modelcheck.native.time import emit_tick_step, may_fire
 from oneleader.modelcheck.native.values import c_type, from_code
 from oneleader.modelcheck.native.world import emit_fault_steps
@@ -30,7 +31,7 @@ def expand(
     return f"""
 static void model_expand(struct worker *w, const uint64_t *state)
 {{
-    uint64_t from[ROW_WORDS];
+    uint64_t from[ROW_CAPACITY];
     unpack(state, from);
 {_emit_steps(e, timeouts or _emit_timeouts, passing)}
 }}"""
@@ -49,7 +50,7 @@ def _emit_steps(e: EmitContext, timeouts: Timeouts, passing: Callable[[EmitConte
     widest = max(1, *(row.words for row in e.layout.rows))
     parts = [
         "    static const uint64_t nothing[COVER_WORDS];",
-        f"    uint64_t base[ROW_WORDS], y[{widest}];",
+        f"    uint64_t base[ROW_CAPACITY], y[{emit_capacity(widest)}];",
         "    (void)nothing; (void)base; (void)y;",
     ]
     for index, kind in e.kinds():

@@ -10,7 +10,13 @@ from dataclasses import dataclass, field
 from itertools import combinations
 from math import prod
 
-from oneleader.modelcheck.native.rows import get
+from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_if, emit_number, emit_table
+from oneleader.modelcheck.native.rows import (
+    emit_cell_position,
+    emit_mask_loop,
+    emit_row_address,
+    get,
+)
 from oneleader.modelcheck.native.state_layout import (
     Block,
     Dim,
@@ -137,73 +143,59 @@ def emit_exchanges(layout: Layout) -> Iterator[str]:
         body = [f"static inline void exchange_{kind}(uint64_t *rows, uint32_t a, uint32_t b)", "{"]
         body += ["    const uint32_t pair = b * (b - 1) / 2 + a;", "    (void)pair;"]
         for other, row in enumerate(layout.rows[:-1]):
-            text = list(_emit_row_swap(layout, row, kind, pairs, f"{kind}_{other}"))
-            if text:
-                yield from (line for line in text if line.startswith("static const"))
-                body.append(
-                    f"    for (uint64_t *row = rows + {layout.offsets[other]}; "
-                    f"row < rows + {layout.offsets[other + 1]}; row += {row.words}) {{"
-                )
-                body += [f"        {line}" for line in text if not line.startswith("static const")]
-                body.append("    }")
-        words = layout.rows[index].words
-        start = layout.offsets[index]
-        if words:
-            body.append(f"    for (int i = 0; i < {words}; i++) {{")
-            body.append(f"        const uint64_t kept = rows[{start} + a * {words} + i];")
-            body.append(f"        rows[{start} + a * {words} + i] = rows[{start} + b * {words} + i];")
-            body.append(f"        rows[{start} + b * {words} + i] = kept;")
-            body.append("    }")
+            body.append(f"    for (int64_t process = 0; process < {model.sizes[other]}; process++) {{")
+            body.append(
+                f"        uint64_t *const row = {emit_row_address(layout, other, 'process', 'rows')}; (void)row;"
+            )
+            body += [*_emit_row_swap(layout, row, kind, pairs), "    }"]
+        one, other_row = (emit_row_address(layout, index, process, "rows") for process in "ab")
+        body.append(f"    for (int i = 0; i < {emit_number(layout.rows[index].words)}; i++) {{")
+        body.append(f"        const uint64_t saved = {one}[i];\n        {one}[i] = {other_row}[i];")
+        body.append(f"        {other_row}[i] = saved;\n    }}")
         yield "\n".join([*body, "}"])
 
 
-def _emit_row_swap(layout: Layout, row: Row, kind: str, pairs: list[tuple[int, int]], name: str) -> Iterator[str]:
-    number = 0
-    for exchange in _plan_swap(layout, row, kind):
-        for (word, _), places in sorted(exchange.within.items()):
-            masks = ", ".join(f"UINT64_C({hex(places.get(pair, (0, 0))[0])})" for pair in pairs)
-            distances = ", ".join(str(places.get(pair, (0, 0))[1]) for pair in pairs)
-            yield f"static const uint64_t mask_{name}_{number}[] = {{{masks}}};"
-            yield f"static const uint8_t distance_{name}_{number}[] = {{{distances}}};"
-            yield (
-                f"{{ const uint64_t d = distance_{name}_{number}[pair], "
-                f"x = (row[{word}] >> d ^ row[{word}]) & mask_{name}_{number}[pair]; row[{word}] ^= x ^ x << d; }}"
-            )
-            number += 1
-        if exchange.across:
-            max_trades = max(len(trades) for trades in exchange.across.values())
-            table = []
-            for pair in pairs:
-                trades = exchange.across.get(pair, [])
-                trades = trades + [(0, 0, 0, 0, 0)] * (max_trades - len(trades))
-                table.append("{" + ", ".join("{" + ", ".join(map(str, trade)) + "}" for trade in trades) + "}")
-            yield f"static const struct trade trades_{name}_{number}[][{max_trades}] = {{{', '.join(table)}}};"
-            yield f"for (int i = 0; i < {max_trades}; i++) trade_fields(row, &trades_{name}_{number}[pair][i]);"
-            number += 1
+def _emit_swap_plan(plan: _SwapPlan, pairs: list[tuple[int, int]]) -> str:
+    def emit_delta_swap(key: tuple[int, str]) -> str:
+        masks, distances = zip(*(plan.within.get(key, {}).get(pair, (0, 0)) for pair in pairs), strict=True)
+        word = f"row[{emit_number(key[0])}]"
+        return (
+            f"const uint64_t d = {emit_table(distances, 8)}[pair], "
+            f"x = ({word} >> d ^ {word}) & {emit_table(masks)}[pair]; {word} ^= x ^ x << d;"
+        )
+
+    max_trades = max(map(len, plan.across.values()), default=0)
+    fields: list[int] = []
+    for pair in pairs:
+        trades = plan.across.get(pair, [])
+        fields += [value for trade in trades + [(0, 0, 0, 0, 0)] * (max_trades - len(trades)) for value in trade]
+    count, table = emit_number(max_trades), f"(const struct trade *){emit_table(fields, 16)}"
+    across = f"for (int i = 0; i < {count}; i++) trade_fields(row, {table} + pair * {count} + i);"
+    return emit_each(sorted(plan.within), emit_delta_swap, (0, "")) + emit_if(max_trades > 0, across)
+
+
+def _emit_row_swap(layout: Layout, row: Row, kind: str, pairs: list[tuple[int, int]]) -> Iterator[str]:
+    yield emit_each(_plan_swap(layout, row, kind), lambda plan: _emit_swap_plan(plan, pairs), _SwapPlan())
     for block in row.blocks.values():
         match block.content:
             case ProcessCode(of, first) if of == kind and block.width:
                 for cell in range(block.count):
-                    word, shift = block.place(cell)
+                    word, shift = emit_cell_position(block, cell)
                     yield (
                         f"row[{word}] = exchange_code(row[{word}], {shift}, UINT64_C({hex((1 << block.width) - 1)}), "
                         f"a + {first}, b + {first});"
                     )
             case MessageCode() if has_process_arguments(layout, block.content):
-                table_name = f"recoded_{name}_{block.name}"
-                yield _emit_recoding_table(layout, block.content, kind, pairs, table_name)
-                yield from _emit_recode(layout, block, table_name)
+                yield from _emit_recode(layout, block, _emit_recoding_table(layout, block.content, kind, pairs))
             case _:
                 pass
 
 
-def _emit_recoding_table(
-    layout: Layout, content: MessageCode, kind: str, pairs: list[tuple[int, int]], name: str
-) -> str:
-    """Return a C table that maps each message code to its image under each swap of two processes."""
-    tables = []
+def _emit_recoding_table(layout: Layout, content: MessageCode, kind: str, pairs: list[tuple[int, int]]) -> str:
+    """Return a C table that maps each message code to its image under the swap with the index `pair`."""
+    codes = []
     for a, b in pairs:
-        codes = [0]
+        codes.append(0)
         for message, first, count in layout.code_ranges(content.sender, content.receiver):
             for index in range(count):
                 arguments = []
@@ -219,20 +211,17 @@ def _emit_recoding_table(
                             pass
                     arguments.append(code)
                 codes.append(first + layout.message_index(message, tuple(arguments)))
-        tables.append("{" + ", ".join(map(str, codes)) + "}")
-    return (
-        f"static const uint16_t {name}[][{layout.codes(content.sender, content.receiver)}] = {{{', '.join(tables)}}};"
-    )
+    return f"({emit_table(codes, 16)} + pair * {emit_number(layout.codes(content.sender, content.receiver))})"
 
 
 def _emit_recode(layout: Layout, block: Block, table: str) -> Iterator[str]:
     assert isinstance(block.content, MessageCode)
     sender, receiver = block.content.sender, block.content.receiver
-    channel = layout.model.channel
+    channel = emit_number(layout.model.channel)
     yield f"for (int to = 0; to < {layout.model.size(receiver)}; to++) {{"
     yield (
         f"    for (int i = 0; i < {channel}; i++) "
-        f"put_cell_{sender}___{receiver}(row, to, i, {table}[pair][cell_{sender}___{receiver}(row, to, i)]);"
+        f"put_cell_{sender}___{receiver}(row, to, i, {table}[cell_{sender}___{receiver}(row, to, i)]);"
     )
     if layout.model.network.reordering:
         yield f"    sort_link_{sender}___{receiver}(row, to);"
@@ -263,7 +252,7 @@ def _invariant_masks(layout: Layout, row: Row) -> list[int]:
 
 
 def _emit_references(layout: Layout, row: Row, kind: str) -> list[str]:
-    """Return C expressions for what `row` stores about process `i`, invariant under renaming the other processes."""
+    """Return C statements that hash what `row` stores about process `i`, whatever the other processes are named."""
     parts: list[str] = []
     gathered: dict[tuple[int, int], int] = {}
     size = layout.model.size(kind)
@@ -284,11 +273,15 @@ def _emit_references(layout: Layout, row: Row, kind: str) -> list[str]:
                 gathered[word, 1] = gathered.get((word, 1), 0) | 1 << shift
         elif not axes and about == kind and isinstance(content, ProcessCode):
             for cell in range(block.count):
-                value = get(block, "row", str(cell))
-                parts.append(f"({value} == i + {content.first})")
+                value = get(block, "row", cell)
+                parts.append(_emit_hash_update(f"{value} == i + {content.first}"))
                 if content.first:
-                    parts.append(f"({value} == 0)")
-        elif len(axes) == 1 and own and plain and not block.dims[own[0]].subset and block.count <= block.per_word:
+                    parts.append(_emit_hash_update(f"{value} == 0"))
+        elif len(axes) == 1 and own and plain and not block.dims[own[0]].subset:
+            spans_words = block.count > block.per_word
+            parts.append(emit_if(spans_words, "".join(_emit_reference_counts(block, own, content, kind, size))))
+            if spans_words:
+                continue
             axis = own[0]
             stride = block.width
             for later in block.dims[axis + 1 :]:
@@ -299,13 +292,25 @@ def _emit_references(layout: Layout, row: Row, kind: str) -> list[str]:
                     gathered[word, stride] = gathered.get((word, stride), 0) | ((1 << block.width) - 1) << shift
         else:
             parts += _emit_reference_counts(block, own, content, kind, size)
-    for (word, stride), base in sorted(gathered.items()):
-        parts.append(f"(row[{word}] >> i * {stride} & UINT64_C({hex(base)}))")
-    return parts
+
+    def emit_gathered(key: tuple[int, int]) -> str:
+        word, stride = map(emit_number, key)
+        return _emit_hash_update(f"row[{word}] >> i * {stride} & {emit_bits(gathered.get(key, 0))}")
+
+    return [*parts, emit_each(sorted(gathered), emit_gathered, (0, 0))]
+
+
+def _emit_hash_update(value: str) -> str:
+    return f"    h = h * UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)({value});\n"
+
+
+def _emit_count_update(item: tuple[int, list[int]]) -> str:
+    word, masks = item
+    return f"count += __builtin_popcountll(row[{emit_number(word)}] & {emit_table(masks)}[i]);"
 
 
 def _emit_reference_counts(block: Block, own: list[int], content: object, kind: str, size: int) -> Iterator[str]:
-    """Yield C expressions that count the references to process `i` in a block that involves several processes."""
+    """Yield C statements that count the references to process `i` in a block that involves several processes."""
     for axis in own:
         dim = block.dims[axis]
         masks: dict[int, list[int]] = {}
@@ -317,18 +322,14 @@ def _emit_reference_counts(block: Block, own: list[int], content: object, kind: 
                     masks.setdefault(word, [0] * size)[i] |= ((1 << block.width) - 1) << shift
         if isinstance(content, PlainValue | Members):
             # Sum over all words, because renaming a process can move its bits to another word.
-            counts = []
-            for word, of in masks.items():
-                table = ", ".join(f"UINT64_C({hex(mask)})" for mask in of)
-                counts.append(f"__builtin_popcountll(row[{word}] & ((const uint64_t[]){{{table}}})[i])")
-            if counts:
-                yield f"(uint64_t)({' + '.join(counts)})"
+            counts = emit_each(masks.items(), _emit_count_update, (0, []))
+            yield f"    {{ int count = 0; {counts} {_emit_hash_update('count')} }}"
     if isinstance(content, ProcessCode) and content.kind == kind:
-        cells = " + ".join(f"({get(block, 'row', str(cell))} == i + {content.first})" for cell in range(block.count))
-        yield f"(uint64_t)({cells})"
+        cells = " + ".join(f"({get(block, 'row', cell)} == i + {content.first})" for cell in range(block.count))
+        yield _emit_hash_update(cells)
     if isinstance(content, Members) and content.kind == kind:
-        cells = " + ".join(f"({get(block, 'row', str(cell))} >> i & 1)" for cell in range(block.count))
-        yield f"(uint64_t)({cells})"
+        cells = " + ".join(f"({get(block, 'row', cell)} >> i & 1)" for cell in range(block.count))
+        yield _emit_hash_update(cells)
 
 
 def emit_signatures(layout: Layout) -> Iterator[str]:
@@ -344,30 +345,29 @@ def emit_signatures(layout: Layout) -> Iterator[str]:
             yield (
                 f"static inline uint64_t about_{kinds[index].name}___{kinds[other].name}"
                 "(const uint64_t *row, uint64_t i)\n{\n    uint64_t h = 0;\n"
-                + "".join(f"    h = h * UINT64_C(0x9e3779b97f4a7c15) + {part};\n" for part in parts)
+                + "".join(parts)
                 + "    (void)row; (void)i;\n    return h;\n}"
             )
     for index, row in enumerate(layout.rows[:-1]):
         name = kinds[index].name
         lines = [f"    uint64_t h = {'i + 1' if index not in symmetric_kinds(layout) else '0'};"]
-        for word, mask in enumerate(_invariant_masks(layout, row)):
-            if mask:
-                lines.append(
-                    f"    h = multiply_mix(h + (row[{word}] & UINT64_C({hex(mask)})), "
-                    f"UINT64_C(0xe7037ed1a0b428db) + {word});"
-                )
+        lines.append(
+            emit_mask_loop(
+                dict(enumerate(_invariant_masks(layout, row))),
+                lambda word, mask: (
+                    f"h = multiply_mix(h + (row[{word}] & {mask}), UINT64_C(0xe7037ed1a0b428db) + {word});"
+                ),
+            )
+        )
         if index in symmetric_kinds(layout):
             lines.append(f"    h = multiply_mix(h + about_{name}___{name}(row, i), UINT64_C(0x8ebc6af09c88c6e3));")
         for block in row.blocks.values():
             if isinstance(block.content, Members) and block.width:
                 lines += [
-                    f"    h += (uint64_t)__builtin_popcountll({get(block, 'row', str(cell))}) << {8 * (cell % 4)};"
+                    f"    h += (uint64_t)__builtin_popcountll({get(block, 'row', cell)}) << {8 * (cell % 4)};"
                     for cell in (range(block.count) if not block.dims else ())
                 ]
         yield (
             f"static inline uint64_t own_signature_{name}(const uint64_t *row, uint64_t i)\n"
             "{\n" + "\n".join(lines) + "\n    (void)row; (void)i;\n    return h;\n}"
         )
-
-
-# The canonical form ----------------------------------------------------------------------------------------------

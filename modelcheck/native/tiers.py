@@ -1,13 +1,15 @@
 """Tiered compilation: start with a quick build, and switch to optimized ones while a long search runs.
 
-Most searches finish sooner than an optimizing compiler does. The switch keeps the search's progress and does not affect
-its result; see `model_code.h`."""
+Most searches finish sooner than an optimizing compiler does. The quick build is parameterized, so all searches of one
+spec and size share it. The later builds are specialized for one search. A switch keeps the search's progress and does
+not affect its result; see `model_code.h`."""
 
 from __future__ import annotations
 
 import ctypes
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 
 from oneleader.modelcheck.native import precompile
 from oneleader.modelcheck.native.build import (
@@ -27,12 +29,18 @@ from oneleader.spec.immutable import immutable
 
 OPTIMIZE_AFTER_CPU_SECONDS = {UNOPTIMISED: 0.0, QUICKLY_COMPILED: 0.25, OPTIMISED: 5.0}
 """How long searches run before each level is compiled. By then, it would have saved about its compilation time."""
+SPECIALIZE_AFTER_CPU_SECONDS = 0.75
+"""The least such time for a search that starts at `PRECOMPILED_LEVEL`, which gains less from another build."""
+PRECOMPILED_LEVEL = "-Og"
+"""The level of a parameterized build in the background. It runs nearly as fast as -O1, and compiles twice as fast."""
 
 
 @immutable
 class Tier:
     target: Target
     after_cpu_seconds: float
+    parameters: bytes = b""
+    """The run-time parameters, if the build is parameterized."""
 
 
 def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
@@ -41,31 +49,53 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
     if not program.is_separable:
         return [Tier(Target(program.text, max_level), 0.0)]
     model, engine = program.model_unit, program.engine_unit
-    return [
+    tiers = [
         Tier(Target(program.combined_unit, level) if level == OPTIMISED else Target(model, level, engine), seconds)
         for level, seconds in OPTIMIZE_AFTER_CPU_SECONDS.items()
         if level <= max_level
     ]
+    if program.is_shared:
+        text, parameters = program.shared_unit
+        levels = (UNOPTIMISED,) if max_level == UNOPTIMISED else (UNOPTIMISED, PRECOMPILED_LEVEL)
+        tiers[:1] = [Tier(Target(text, level, engine), 0.0, parameters) for level in levels]
+    return tiers
 
 
-def precompile_tier(tiers: Sequence[Tier], *, expect_long_search: bool = False) -> None:
-    """Start the build that `load_tiered` will need. Raises CompilerNotFoundError."""
-    precompile.start_build(tiers[_first_tier(tiers, expect_long_search)].target)
+def precompile_shared(program: Program) -> None:
+    """Start compiling the parameterized library of a program."""
+    precompile.start_build(next(tier.target for tier in reversed(plan_tiers(program)) if tier.parameters))
+
+
+def precompile_specialized(program: Program) -> None:
+    """Start the first optimized build of a program, unless it is cached. Raises CompilerNotFoundError."""
+    tiers = plan_tiers(program)
+    precompile.start_build(tiers[_first_tier(tiers, expect_long_search=True)].target)
 
 
 def load_tiered(tiers: Sequence[Tier], *, expect_long_search: bool = False) -> tuple[ctypes.CDLL, Optimizer]:
     """Load the tier with which a search should start. Raises CompilerNotFoundError or CompilationError."""
     index = _first_tier(tiers, expect_long_search)
-    library = load(precompile.finish_build(tiers[index].target))
-    return library, Optimizer(library, tiers[index + 1 :])
+    first = tiers[index]
+    library = load(precompile.finish_build(first.target), first.parameters)
+    if hasattr(library, "model_code_init"):
+        library.model_code_init()
+    delay = SPECIALIZE_AFTER_CPU_SECONDS if first.target.level == PRECOMPILED_LEVEL else 0.0
+    later = [
+        replace(tier, after_cpu_seconds=max(tier.after_cpu_seconds, delay))
+        for tier in tiers[index + 1 :]
+        if not tier.parameters
+    ]
+    return library, Optimizer(library, later)
 
 
 def _first_tier(tiers: Sequence[Tier], expect_long_search: bool) -> int:
-    """Choose the best tier that is cached or being compiled. Failing that, only a short search starts unoptimized."""
+    """Choose the best tier that is cached or being compiled. A long search starts with an optimized one."""
     for index in range(len(tiers) - 1, 0, -1):
-        if precompile.is_started(tiers[index].target) or find_built(tiers[index].target) is not None:
+        target = tiers[index].target
+        is_required = expect_long_search and target.level == QUICKLY_COMPILED
+        if is_required or precompile.is_started(target) or find_built(target) is not None:
             return index
-    return min(int(expect_long_search), len(tiers) - 1)
+    return 0
 
 
 class Optimizer:
@@ -109,5 +139,5 @@ class Optimizer:
             faster = load(build.wait())
         except (CompilerNotFoundError, CompilationError):
             return  # the current build gives the same result
-        faster.model_code_get.restype = ctypes.c_void_p
-        self._library.model_code_offer(ctypes.c_void_p(faster.model_code_get()))
+        faster.model_code_init.restype = ctypes.c_void_p
+        self._library.model_code_offer(ctypes.c_void_p(faster.model_code_init()))

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.flags import emit_flag_test, is_able
 from oneleader.modelcheck.native.labels import TICK, ActionKind
+from oneleader.modelcheck.native.parameters import emit_bits, emit_number
 from oneleader.spec.environment import Flag
 from oneleader.spec.protocol import Clocks, PauseClock, ProcessKind, TimerClock
 
@@ -36,16 +37,15 @@ def emit_tick_step(e: EmitContext) -> Iterator[str]:
         return
     body = emit_advance_clocks(e, clocks)
     # A labelled search may measure durations, so it needs the tick even if no clock changes.
-    label = f"LABEL({e.labels[ActionKind.FAULT, TICK, '']});" if e.labelled else ""
-    changes = "" if e.labelled else " && !same_words(rows, from, ROW_WORDS)"
+    label = f"LABEL({e.emit_label(ActionKind.FAULT, TICK)});"
     yield f"""
     {{
-        uint64_t rows[ROW_WORDS];
+        uint64_t rows[ROW_CAPACITY];
         int may = 1;
-        memcpy(rows, from, sizeof rows);
+        memcpy(rows, from, ROW_BYTES);
 {body}
         {label}
-        if (may{changes}) finish(w, from, rows, STEP, 1);
+        if (may && (MODEL_HAS_GOALS || !same_words(rows, from, ROW_WORDS))) finish(w, from, rows, STEP, 1);
     }}"""
 
 
@@ -88,15 +88,17 @@ def _emit_age_messages(e: EmitContext, delay: int) -> Iterator[str]:
                 continue
             link, row = f"{sending.name}___{receiving.name}", e.row(sender, "j", "rows")
             sides = f"{receiving.name}___side({to}) == {sending.name}___side({e.row(sender, 'j', 'from')})"
-            first = "".join(f"code < {start + count} ? {start} : " for _, start, count in ranges[:-1])
+            first = "".join(
+                f"code < {emit_bits(start + count)} ? {emit_bits(start)} : " for _, start, count in ranges[:-1]
+            )
             yield e.emit_process_loop(
                 receiver,
                 f"""
         for (int64_t j = 0; j < {e.model.sizes[sender]}; j++)
-        for (int64_t i = 0; i < {e.model.channel}; i++) {{
+        for (int64_t i = 0; i < {emit_number(e.model.channel)}; i++) {{
             const uint64_t code = cell_{link}({row}, me, i);
             if (!code) break;
-            const uint64_t first = {first}{ranges[-1][1]};
+            const uint64_t first = {first}{emit_bits(ranges[-1][1])};
             if ((code - first) % {delay + 1} < {delay}) put_cell_{link}({row}, me, i, code + 1);
             else if ({is_able(e, receiving, to)} && {sides}) may = 0;
         }}""",

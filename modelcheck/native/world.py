@@ -9,7 +9,10 @@ from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.flags import are, emit_set_flags
 from oneleader.modelcheck.native.handler_calls import fault_label, run
 from oneleader.modelcheck.native.labels import HEAL, ActionKind
-from oneleader.modelcheck.native.rows import get
+from oneleader.modelcheck.native.parameters import emit_bits, emit_if, emit_number
+from oneleader.modelcheck.native.rows import (
+    get,
+)
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.values import emit_constant
 from oneleader.spec.environment import (
@@ -31,12 +34,13 @@ def emit_fault_steps(e: EmitContext) -> Iterator[str]:
     """
     clocks = e.model.protocol.clocks
     for fault, step in e.model.steps_of_faults:
-        yield _emit_fault(e, fault, step)
+        if fault.up_to != 0:
+            yield _emit_fault(e, fault, step)
     for index, kind in e.kinds():
-        if e.layout.has_crash:
-            yield f"    if (model_phase < LEFT) {{\n{_emit_process_step(e, index, kind, RECOVERY, 'from')}\n    }}"
+        recovery = _emit_process_step(e, index, kind, RECOVERY, "from")
+        yield emit_if(e.layout.has_crash, f"    if (model_phase < LEFT) {{\n{recovery}\n    }}")
     if e.layout.has_sides:
-        yield (f"    LABEL({e.labels[ActionKind.RETURN, HEAL, '']});\n" if e.labelled else "") + "    heal(w, from);"
+        yield f"    LABEL({e.emit_label(ActionKind.RETURN, HEAL)});\n    heal(w, from);"
     for pause in clocks.pauses if clocks is not None else ():
         index = e.model.kind_index[pause.kind]
         yield _emit_process_step(e, index, e.model.protocol.kinds[index], RESUMPTION, "from")
@@ -47,9 +51,10 @@ def _emit_fault(e: EmitContext, fault: Fault, step: ProcessStep | NetworkStep) -
     condition, base, increment = "model_phase == FAULTY", "from", ""
     if fault.up_to is not None:
         block, offset = e.layout.rows[-1].blocks[f"spent{e.model.bounded_faults.index(fault)}"], e.layout.offsets[-1]
-        condition += f" && {get(block, f'(from + {offset})')} < {fault.up_to}"
+        condition += f" && {get(block, f'(from + {emit_number(offset)})')} < {fault.up_to}"
         base = "base"
-        increment = f"memcpy(base, from, sizeof base); base[{offset + block.word}] += UINT64_C(1) << {block.shift};"
+        word = emit_number(offset + block.word)
+        increment = f"memcpy(base, from, ROW_BYTES); base[{word}] += {emit_bits(1 << block.shift)};"
     match step:
         case ProcessStep():
             affected = ((index, kind) for index, kind in e.kinds() if fault.happens_to(kind.name))

@@ -7,7 +7,7 @@ vacuous check is detected.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -267,7 +267,7 @@ def run_check(
         remarked: Called with each remark about the engine before a search starts.
         known: The results of an earlier run, by model index. These models are not explored again.
         reuse: Whether explorations that hold are stored in the cache directory, and taken from there.
-        next_check: The check that the caller runs next, whose first model may be compiled in the background.
+        next_check: The check that the caller runs next, whose models may be compiled in the background.
 
     Returns:
         The combined verdict of all explorations.
@@ -293,11 +293,11 @@ def run_check(
             if model.for_proofs:
                 proof_seconds = max(PROOF_INVARIANT_SECONDS, 2 * (time.monotonic() - start))
                 limits = replace(limits, seconds=min(proof_seconds, limits.seconds or proof_seconds))
-            next_model = None if number + 1 in known else next(iter(models[number + 1 :] or later_models), None)
+            remaining = [later for index, later in enumerate(models) if index > number and index not in known]
             try:
                 used_states = options.python_states + no_compiler.count_python_states(explorations)
                 limited = replace(options, limits=limits, python_states=used_states)
-                search = partial(explore, model, limited, watch, remarked, next_model)
+                search = partial(explore, model, limited, watch, remarked, remaining + later_models)
                 if reuse and options.sampling is None and options.kept is None and options.spread is None:
                     search = partial(reuse_or_explore, model, options, search, remarked)
                 explorations.append(known.get(number) or search())
@@ -340,9 +340,9 @@ def explore(
     options: Options,
     watch: Watch | None = None,
     remarked: RemarkCallback | None = None,
-    following: Model | None = None,
+    later_models: Sequence[Model] = (),
 ) -> Exploration:
-    """Check one model. If `following` is given, that model may be compiled in the background meanwhile."""
+    """Check one model. The `later_models` may be compiled in the background meanwhile."""
     disjoint = find_disjoint_quorums(model) if model.only is None or QUORUMS_INTERSECT in model.only else None
     start = take_initial_step(model)
     if start.state is None or start.beyond is not None:
@@ -389,7 +389,7 @@ def explore(
     if answer is Answer.HOLDS:
         native = options.choice.engine is not EngineKind.PYTHON
         keeping = None if options.kept is None else CheckpointSettings(options.kept, liveness_remarks.append)
-        precompile = partial(_precompile, outcome, following, options) if engine.name == "native" else None
+        precompile = partial(_precompile, model, outcome, later_models, options) if engine.name == "native" else None
         is_large = outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES
         liveness = tuple(
             check_liveness(
@@ -431,14 +431,13 @@ def explore(
     )
 
 
-def _precompile(outcome: Outcome, following: Model | None, options: Options, model: Model) -> None:
+def _precompile(model: Model, outcome: Outcome, later_models: Sequence[Model], options: Options) -> None:
     """Compile ahead if the options allow it. This follows the safety search, so that a violation is not delayed."""
-    # An analysis counts against the time limit of its own search, and a checkpoint may make it unnecessary.
+    # A compiler would take time from a search with a time limit, and a checkpoint may make it unnecessary.
     if options.limits.seconds or options.kept is not None or is_keeping():
         return
-    is_plain_search = options.spread is None and options.choice.fingerprints is None
-    is_predictable = following is not None and not following.for_proofs and is_plain_search
-    precompile_ahead(model, outcome, following if is_predictable else None, options.choice)
+    if options.spread is None and options.choice.fingerprints is None:
+        precompile_ahead(model, outcome, later_models, options.choice)
 
 
 def _run_cached_search(key: object, run_search: Callable[[], SearchResult]) -> SearchResult:

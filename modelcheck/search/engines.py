@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field, replace
 from enum import Enum
 from functools import partial
@@ -30,10 +30,10 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.fingerprints import bound_collision_probability
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
-from oneleader.modelcheck.native.precompile import can_start_build, prepare, take_prepared
+from oneleader.modelcheck.native.precompile import prepare, take_prepared
 from oneleader.modelcheck.native.shard import add_sharding
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.native.tiers import plan_tiers, precompile_tier
+from oneleader.modelcheck.native.tiers import precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
@@ -204,14 +204,13 @@ def prepare_native_engine(
     )
 
 
-def precompile_search(model: Model, choice: Choice, *, expect_long_search: bool) -> None:
-    """Run the analyses of a later `prepare_native_engine` without a time limit, and start its build."""
-    if not can_start_build():
-        return
-    with suppress(CompilerNotFoundError, UnsupportedModelError):  # `engine_for` reports these
-        reductions = prepare(("reductions", model, choice, 0.0), partial(_compute_reductions, model, choice, 0.0))
-        emitted = prepare(("program", model, reductions), partial(emit, model, reductions))
-        precompile_tier(plan_tiers(emitted.program), expect_long_search=expect_long_search)
+def precompile_search(model: Model, choice: Choice) -> None:
+    """Run the analyses of a later `prepare_native_engine` without a time limit, and start an optimized build.
+
+    Raises CompilerNotFoundError or UnsupportedModelError.
+    """
+    reductions = prepare(("reductions", model, choice, 0.0), partial(_compute_reductions, model, choice, 0.0))
+    precompile_specialized(emit(model, reductions).program)
 
 
 def _compute_reductions(model: Model, choice: Choice, seconds: float) -> Reductions:
@@ -233,7 +232,7 @@ def _compile_search(
 
     Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.
     """
-    emitted = take_prepared(("program", model, reductions), partial(emit, model, reductions))
+    emitted = emit(model, reductions)
     if spread is not None:
         native, other_variant = compile_model(add_sharding(emitted)), to_be_kept(emitted)
     elif checkpoint_directory is not None:

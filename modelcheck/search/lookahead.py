@@ -2,43 +2,67 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
 
+from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Outcome
-from oneleader.modelcheck.liveness.precompile import precompile_liveness
+from oneleader.modelcheck.liveness.check import liveness_properties
+from oneleader.modelcheck.liveness.packed_graph import precompile_leads_to
+from oneleader.modelcheck.native.build import CompilerNotFoundError
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.precompile import can_start_build, prepare
+from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.tiers import precompile_shared
 from oneleader.modelcheck.search.engines import Choice, precompile_search
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import PropertyKind
 
-LONG_SEARCH_STEPS = 200_000
-"""For a search with this many steps, it is quicker to skip the unoptimized build."""
 LARGE_SEARCH_STATES = 20_000
 """With this many states, proving a `recovers` is quicker than searching its graph."""
 SHORT_SEARCH_STATES = 200_000
 """Up to this many states, checking a `leads_to` usually takes a few seconds at most."""
+LONG_LIVENESS_STEPS, LONG_SAFETY_STEPS = 200_000, 2_000_000
+"""If a model's safety search has this many steps, a specialized build pays off for a `leads_to` or for that search."""
 GROWTH_PER_PROCESS = 10
 """A rough estimate of the factor by which one more process lengthens a search."""
+MAX_MODELS_AHEAD = 3
+"""The number of later models that are compiled in advance."""
 
 
-def precompile_ahead(model: Model, outcome: Outcome, following: Model | None, choice: Choice) -> None:
-    """Start compiling what is needed after a successful safety search: its liveness checks, and the following model."""
-    precompile_liveness(model, choice.reductions, expect_long_search=outcome.steps >= LONG_SEARCH_STEPS)
-    if following is None:
-        return
-    growth = GROWTH_PER_PROCESS ** _estimate_added_processes(model, following)
-    expect_long_search = outcome.steps * growth >= LONG_SEARCH_STEPS
-    precompile_search(following, choice, expect_long_search=expect_long_search)
-    if outcome.states * growth >= LARGE_SEARCH_STATES:
-        following = _omit_recovers(following)
-    precompile_liveness(following, choice.reductions, expect_long_search=expect_long_search)
+def precompile_ahead(model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice) -> None:
+    """Start the builds that are needed after a successful safety search, in the order in which they are needed."""
+    for start_build in _plan_builds(model, outcome, later_models, choice):
+        if not can_start_build():
+            return
+        with suppress(CompilerNotFoundError, UnsupportedModelError):  # The search itself reports these.
+            prepare((start_build.func, start_build.args), start_build)  # An earlier model may have done so already.
+
+
+def _plan_builds(
+    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice
+) -> Iterator[partial[None]]:
+    """Yield a call for the shared library of each further size, and for each search that will probably be long."""
+    for other in (model, *later_models[:MAX_MODELS_AHEAD]):
+        if other.for_proofs:
+            continue
+        steps = outcome.steps * GROWTH_PER_PROCESS ** _estimate_added_processes(model, other)
+        if other is not model and steps >= LONG_SAFETY_STEPS:
+            yield partial(precompile_search, other, choice)
+        elif other.sizes != model.sizes:
+            yield partial(_precompile_size, other, choice)
+        for claim in liveness_properties(other):
+            if claim.kind is PropertyKind.LEADS_TO and steps >= LONG_LIVENESS_STEPS:
+                yield partial(precompile_leads_to, other, claim)
+
+
+def _precompile_size(model: Model, choice: Choice) -> None:
+    # The other reductions are run-time parameters, so their analyses can wait.
+    precompile_shared(emit(model, compute_reductions(model, choice.reductions & {SYMMETRY})).program)
 
 
 def _estimate_added_processes(model: Model, following: Model) -> int:
     """Count the added processes of the following model. Checks usually offset one by lowering a bound."""
     lowers_bound = any(limit < model.caps.declared.get(name, 0) for name, limit in following.caps.declared.items())
     return sum(following.sizes) - sum(model.sizes) - lowers_bound
-
-
-def _omit_recovers(model: Model) -> Model:
-    remaining = tuple(claim for claim in model.protocol.properties if claim.kind is not PropertyKind.RECOVERS)
-    return replace(model, protocol=replace(model.protocol, properties=remaining))

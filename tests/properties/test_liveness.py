@@ -17,11 +17,12 @@ from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.arrays import read_recovery_flags
 from oneleader.modelcheck.liveness.leads_to_outcome import HOLDS_REASON, STOPS_SHORT
 from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS, prepare_model
-from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, goals_of, open_graph
+from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
+from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import is_behaviour

@@ -1,4 +1,4 @@
-"""Liveness properties that share a library have exactly the state graphs that they have in separate libraries."""
+"""A parameterized library gives exactly the results of the specialized builds that can take over its searches."""
 
 from __future__ import annotations
 
@@ -6,106 +6,137 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
-from hypothesis import assume, given
+from hypothesis import given
 
 from oneleader import api
-from oneleader.modelcheck.analysis.reductions import (
-    ALL,
-    ALWAYS_ARMED,
-    DEAD_MESSAGES,
-    REBASED,
-    SYMMETRY,
-    compute_reductions,
-)
+from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, REBASED, SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.arrays import evaluate_goal
+from oneleader.modelcheck.liveness import packed_graph
+from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
-from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, goals_of, open_graph, precompile_checks
+from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.native.emit_context import LivenessCheck
-from oneleader.modelcheck.native.precompile import allow_precompilation
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.native.emit import emit
+from oneleader.modelcheck.native.emit_context import goals_of
+from oneleader.modelcheck.native.engine import NativeSearch, compile_tiered
+from oneleader.modelcheck.native.tiers import plan_tiers
 from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import PropertyKind
 from tests.compiler import needs_compiler
+from tests.modelcheck.native.emit_support import CASES
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import models
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
 
-def make_check(model, claim, wanted, *, may_be_down=False):
-    prepared = prepare_model(model, claim, 0, may_be_down=may_be_down)
-    return LivenessCheck(prepared, compute_reductions(prepared, wanted, covers=False), goals_of(claim))
+def build_raft_model(bounds="term <= 2"):
+    protocol = api.load("raft")
+    return build_models(protocol, check_from(f"3 nodes, {bounds}", protocol, "--within"), Options())[0]
 
 
-def compile_checks(checks):
-    return [compile_with_goals(check.model, check.goals, check.reductions) for check in checks]
+def describe_search(explorer):
+    with NativeSearch(explorer, Limits(threads=2, stop_at_violation=False, max_depth=6)) as search:
+        return replace(search.run(), seconds=0.0, bytes=0), sorted(search.states())
 
 
 def describe_graphs(compiled):
     with open_graph(compiled, Limits(), rebasing=False) as reached, open_graph(compiled, Limits()) as after:
         reached.add_reachable_states()
         after.seed(reached)
-        recovery = after.recover(Phase.CALM)
+        after.seed(reached, [1], Phase.LEFT)
+        after.explore(Phase.CALM, pause=2000)
+        edges = copy_edges(after)
         states = [[graph.words(number) for number in range(len(graph))] for graph in (reached, after)]
-        return states, recovery, evaluate_goal(reached, 0, 0).tolist()
+        arrays = edges.origin, edges.target, edges.action, edges.shifts, evaluate_goal(reached, 0, 0)
+        return states, after.bounds, [array.tolist() for array in arrays]
 
 
-def assert_sharing_changes_nothing(checks):
-    with allow_precompilation():
-        precompile_checks(checks, expect_long_search=False)
-        shared = compile_checks(checks)
-    assert len({compiled.explorer.emitted.program for compiled in shared}) == 1
-    assert [compiled.model for compiled in shared] == [check.model for check in checks]
-    graphs = list(map(describe_graphs, shared))
-    assert graphs == list(map(describe_graphs, compile_checks(checks)))
-    return graphs
+def assert_same_search(model):
+    emitted = emit(model, compute_reductions(model))
+    specialized = replace(emitted, program=replace(emitted.program, is_shared=False))
+    assert describe_search(compile_tiered(emitted)) == describe_search(compile_tiered(specialized))
 
 
-def build_raft_model():
-    protocol = api.load("raft")
-    return build_models(protocol, check_from("3 nodes, term <= 2", protocol, "--within"), Options())[0]
+def assert_same_graphs(model, claim, wanted):
+    prepared = prepare_model(model, claim, 1, may_be_down=True)
+    arguments = prepared, goals_of(claim), compute_reductions(prepared, wanted, covers=False)
+    shared = compile_with_goals(*arguments, model.protocol)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(packed_graph, "plan_tiers", lambda program, _: plan_tiers(replace(program, is_shared=False)))
+        specialized = compile_with_goals(*arguments)
+    assert describe_graphs(shared) == describe_graphs(specialized)
+
+
+def list_programs(model):
+    """Return the programs for a model's safety search, for a selection from it, and for its liveness."""
+    sources = [
+        emit(model, compute_reductions(model)),
+        emit(replace(model, only=frozenset()), compute_reductions(model, frozenset({SYMMETRY}))),
+    ]
+    for claim in liveness_properties(model):
+        if claim.kind is not PropertyKind.STAYS and claim.within is None:
+            prepared = prepare_model(model, claim, 1, may_be_down=claim.quorum_of is not None)
+            reductions = compute_reductions(prepared, ALL | {REBASED}, covers=False)
+            sources.append(emit(prepared, reductions, goals_of(claim), model.protocol))
+    return [source.program for source in sources]
+
+
+def list_shared_units(model):
+    return [program.shared_unit for program in list_programs(model)]
+
+
+def test_bounds_properties_and_reductions_change_only_the_parameters():
+    units = [unit for limit in (0, 2, 7, 22) for unit in list_shared_units(build_raft_model(f"term <= {limit}"))]
+    assert len({unit.text for unit in units}) == 1
+    assert len({unit.parameters for unit in units}) == len(units) == 20
+
+
+def test_channel_bound_is_a_parameter():
+    model = next(model for model in CASES.values() if not model.network.is_growing_set)
+    units = [unit for channel in (1, 2, 5) for unit in list_shared_units(replace(model, channel=channel))]
+    assert len({unit.text for unit in units}) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", list_builtin_specs())
+def test_properties_of_a_builtin_spec_share_a_library(name):
+    protocol = api.load(name)
+    model = build_models(protocol, protocol.checks[0], Options())[0]
+    programs = list_programs(model)
+    # Raising a bound can make a state too wide for the engine, which then needs another library too.
+    assert len({item.shared_unit.text for item in programs}) == len({item.engine_unit for item in programs})
+    assert_same_search(model)
+
+
+def test_searches_of_one_library_keep_their_own_parameters():
+    small, large = (build_raft_model(f"term <= {limit}") for limit in (1, 3))
+    first = compile_tiered(emit(small, compute_reductions(small)))
+    expected = describe_search(first)
+    assert describe_search(compile_tiered(emit(large, compute_reductions(large)))) != expected
+    assert describe_search(first) == expected
+
+
+@pytest.mark.parametrize("limit", [2, 70])
+def test_safety_search_matches_the_specialized_build(limit):
+    assert_same_search(build_raft_model(f"term <= {limit}"))
 
 
 def test_properties_of_raft_keep_their_goals_and_reductions():
     model = build_raft_model()
-    first, second, third = liveness_properties(model)
-    checks = [
-        make_check(model, first, ALL),
-        make_check(model, second, ALL - {DEAD_MESSAGES}),
-        make_check(model, third, ALL | {REBASED}),
-    ]
-    assert checks[2].reductions.epochs
-    graphs = assert_sharing_changes_nothing(checks)
-    assert len({tuple(after) for (_, after), _, _ in graphs}) == len(checks)
-
-
-def test_checks_with_other_steps_or_symmetry_share_no_program():
-    model = build_raft_model()
-    claim = liveness_properties(model)[0]
-    check = make_check(model, claim, ALL)
-    assert not check.can_share_program(make_check(model, claim, ALL, may_be_down=True))
-    assert not check.can_share_program(make_check(model, claim, ALL - {SYMMETRY}))
-    assert not check.can_share_program(make_check(model, claim, ALL - {ALWAYS_ARMED}))
+    for claim, wanted in zip(liveness_properties(model), (ALL, ALL - {DEAD_MESSAGES}, ALL | {REBASED}), strict=True):
+        assert_same_graphs(model, claim, wanted)
 
 
 @pytest.mark.slow
 @drawn
 @given(models(limit=300))
-def test_sharing_changes_no_graph_of_a_random_protocol(explored):
+def test_parameters_change_no_result_of_a_random_protocol(explored):
+    assert_same_search(explored.model)
     kinds = (PropertyKind.SAFETY, PropertyKind.REACHABLE, PropertyKind.INVARIANT)
-    claims = [claim for claim in explored.model.protocol.properties if claim.kind in kinds][:2]
-    checks = [
-        make_check(explored.model, replace(claim, kind=PropertyKind.RECOVERS), wanted)
-        for claim, wanted in product(claims, (ALL, frozenset({SYMMETRY, ALWAYS_ARMED}), ALL | {REBASED}))
-    ]
-    distinct = [check for index, check in enumerate(checks) if check not in checks[:index]]
-    sharing = [check for check in distinct if distinct[0].can_share_program(check)]
-    assume(len(sharing) > 1)
-    try:
-        assert_sharing_changes_nothing(sharing)
-    except UnsupportedModelError:
-        assume(False)
+    claims = [claim for claim in explored.model.protocol.properties if claim.kind in kinds][:1]
+    for claim, wanted in product(claims, (ALL, ALL | {REBASED})):
+        assert_same_graphs(explored.model, replace(claim, kind=PropertyKind.RECOVERS), wanted)

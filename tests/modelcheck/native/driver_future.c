@@ -4,7 +4,7 @@
 
 static void recover(const struct options *options, const struct graph *reached, uint64_t gone, int phase)
 {
-    struct graph *g = graph_new(options, 0, 1, 1);
+    struct graph *g = graph_new(options, 1, 1);
     struct recovery found;
     if (graph_seed(g, reached, &gone, 1, phase) || graph_recover(g, phase, &found)) {
         graph_free(g); /* running out of memory is a valid outcome */
@@ -24,7 +24,7 @@ static void keep_steps(const struct options *options, const struct graph *reache
 {
     const uint32_t *from, *to, *label;
     const uint64_t nobody = 0;
-    struct graph *g = graph_new(options, 0, 0, 1);
+    struct graph *g = graph_new(options, 0, 1);
     int ended = graph_seed(g, reached, &nobody, 1, CALM);
     for (uint64_t pause = 10; !ended && g->next < g->count; pause *= 10)
         ended = graph_steps_of_all(g, CALM, apart, until, pause);
@@ -39,7 +39,7 @@ static void keep_steps(const struct options *options, const struct graph *reache
 int main(void)
 {
     const struct options options = {.memory_bytes = UINT64_C(1) << 27}, little = {.memory_bytes = UINT64_C(1) << 17};
-    struct graph *reached = graph_new(&options, 0, 1, 0);
+    struct graph *reached = graph_new(&options, 1, 0);
     if (!reached || graph_reach(reached))
         return 2;
     printf("%llu\n", (unsigned long long)graph_count(reached));
@@ -49,7 +49,7 @@ int main(void)
     for (int i = 0; i < 4; i++)
         keep_steps(&options, reached, i & 1, i >> 1);
     graph_free(reached);
-    struct graph *poor = graph_new(&little, 0, 1, 0);
+    struct graph *poor = graph_new(&little, 1, 0);
     if (poor)
         printf("%d\n", graph_reach(poor) == NO_MEMORY || graph_count(poor) < 4000);
     graph_free(poor);

@@ -195,8 +195,13 @@ def test_separate_engine_passes_sanitizers_and_matches_single_unit(sanitizer: st
 
     for of in (model(RAFT, "3 nodes, term <= 2"), CASES["lock"]):
         program = (emit(of, compute_reductions(of, ALL)) if driver == "driver.c" else with_goals(of)).program
-        separate = output_of([*flags, *sanitize], program.model_unit, program.engine_unit + main)
-        assert separate == output_of(flags, program.text + main)
+        expected = output_of(flags, program.text + main)
+        text, parameters = program.shared_unit
+        values = ", ".join(f"{value}u" for value in memoryview(parameters).cast("Q"))
+        configure = f"static const int64_t data[] = {{{values}}}; model_configure(data);"
+        for unit, setup in ((program.model_unit, ""), (text, configure)):
+            initializer = f"__attribute__((constructor)) static void set_up(void) {{ {setup} model_code_init(); }}"
+            assert output_of([*flags, *sanitize], unit + initializer, program.engine_unit + main) == expected
 
 
 # No compiler, and bad ones --------------------------------------------------------------------------------------------

@@ -12,7 +12,7 @@ import pytest
 
 from oneleader.modelcheck.base.timeout import interrupt_after
 from oneleader.modelcheck.liveness import packed_graph
-from oneleader.modelcheck.native import build, precompile
+from oneleader.modelcheck.native import build, precompile, tiers
 from oneleader.modelcheck.native.build import UNOPTIMISED, CompilationError, Target
 from oneleader.modelcheck.native.precompile import (
     allow_precompilation,
@@ -21,7 +21,7 @@ from oneleader.modelcheck.native.precompile import (
     start_build,
     take_prepared,
 )
-from oneleader.modelcheck.search import checks, engines
+from oneleader.modelcheck.search import checks, engines, lookahead
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.builtin import list_builtin_specs
@@ -128,22 +128,39 @@ def test_forked_child_leaves_the_parents_compiler_alone(tmp_path, monkeypatch):
         compiler.assert_stopped(pipe)
 
 
+@pytest.fixture
+def _quick_builds_only(tmp_path, monkeypatch):
+    """Start with an empty cache, and make the number of builds independent of the machine's speed."""
+    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
+    monkeypatch.setattr(precompile, "MAX_RUNNING_BUILDS", 100)
+    monkeypatch.setattr(tiers.Optimizer, "poll", lambda _: None)
+
+
+@needs_compiler
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_check_compiles_one_library_per_size(monkeypatch):
+    check_raft("2 nodes, term <= 2")  # This also compiles the engine.
+    runs = count_calls(monkeypatch, build, "run_compiler")
+    assert check_raft("3, 4 nodes, term <= 2").answer is Answer.HOLDS
+    assert len(runs) == 2
+    assert check_raft("3 nodes, term <= 3").answer is Answer.HOLDS
+    assert len(runs) == 2
+
+
 @pytest.mark.slow
 @needs_compiler
-def test_check_analyzes_and_emits_each_model_once(monkeypatch):
-    monkeypatch.setattr(precompile, "MAX_RUNNING_BUILDS", 100)
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_long_searches_are_analyzed_once_and_use_their_early_builds(monkeypatch):
+    monkeypatch.setattr(lookahead, "LONG_SAFETY_STEPS", 0)
+    monkeypatch.setattr(lookahead, "LONG_LIVENESS_STEPS", 0)
     started = count_calls(monkeypatch, precompile, "Build")
-    counts = [
-        count_calls(monkeypatch, module, name)
-        for module in (engines, packed_graph)
-        for name in ("compute_reductions", "emit")
-    ]
-    shared = count_calls(monkeypatch, packed_graph, "emit_shared")
+    finished = count_calls(monkeypatch, precompile, "finish_build")
+    analyses = [count_calls(monkeypatch, module, "compute_reductions") for module in (engines, packed_graph)]
     verdict = check_raft("2, 3 nodes, term <= 2")
     assert [exploration.answer for exploration in verdict.explorations] == [Answer.HOLDS] * 2
-    assert list(map(len, counts)) == [2, 2, 6, 0]
-    assert [len(liveness_checks) for (liveness_checks,) in shared] == [2, 1, 2, 1]  # The `recovers` share a library.
-    assert len(started) == 5  # all but the first
+    assert list(map(len, analyses)) == [2, 6]
+    assert len(started) == 3  # the second safety search, and the `leads_to` at both sizes
+    assert set(started) <= set(finished)
 
 
 @pytest.mark.slow
@@ -157,11 +174,10 @@ def test_interrupt_while_precompiling_keeps_the_safety_result(monkeypatch):
 
 
 @needs_compiler
-def test_next_check_is_compiled_ahead_and_only_once(tmp_path, monkeypatch):
-    monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
-    monkeypatch.setattr(precompile, "MAX_RUNNING_BUILDS", 100)
+@pytest.mark.usefixtures("_quick_builds_only")
+def test_next_check_is_compiled_ahead_and_only_once(monkeypatch):
     protocol, _ = load(list_builtin_specs()["raft"])
-    first, second = (check_from(f"2 nodes, term <= {limit}", protocol, "--within") for limit in (1, 2))
+    first, second = (check_from(f"{size} nodes, term <= 2", protocol, "--within") for size in (2, 3))
     options = Options(only=frozenset({"a_leader_emerges"}))
     runs = count_calls(monkeypatch, build, "run_compiler")
     with allow_precompilation():

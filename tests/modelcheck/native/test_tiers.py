@@ -20,7 +20,7 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import Goals
 from oneleader.modelcheck.native.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.program import Dimensions
-from oneleader.modelcheck.native.tiers import Optimizer, Tier, load_tiered, plan_tiers
+from oneleader.modelcheck.native.tiers import PRECOMPILED_LEVEL, Optimizer, Tier, load_tiered, plan_tiers
 from tests.compiler import needs_compiler
 from tests.modelcheck.native.blocked_compiler import BlockedCompiler
 from tests.modelcheck.native.build_support import with_goals
@@ -51,12 +51,12 @@ def switch_to(library, target):
 def make_build_rotator(explorer):
     """Return a progress callback that switches the search to the next build each time it is called."""
     later_tiers = plan_tiers(explorer.emitted.program)[1:]
-    libraries = [explorer.core, *(build.load(build.build_target(tier.target)) for tier in later_tiers)]
+    libraries = [explorer.core, *(build.load(build.build_target(tier.target), tier.parameters) for tier in later_tiers)]
 
     def rotate(_):
         libraries.append(libraries.pop(0))
-        libraries[0].model_code_get.restype = ctypes.c_void_p
-        explorer.core.model_code_offer(ctypes.c_void_p(libraries[0].model_code_get()))
+        libraries[0].model_code_init.restype = ctypes.c_void_p
+        explorer.core.model_code_offer(ctypes.c_void_p(libraries[0].model_code_init()))
 
     return rotate
 
@@ -81,9 +81,14 @@ def test_model_that_exceeds_a_capacity_gets_a_larger_engine(sizes):
 
 def test_tiers_respect_the_level_limit():
     program = emit(oracle(2, 1), Reductions()).program
-    assert [tier.target.level for tier in plan_tiers(program)] == [UNOPTIMISED, QUICKLY_COMPILED, OPTIMISED]
+    assert [tier.target.level for tier in plan_tiers(program)] == [
+        UNOPTIMISED,
+        PRECOMPILED_LEVEL,
+        QUICKLY_COMPILED,
+        OPTIMISED,
+    ]
     with build.limit_optimization(QUICKLY_COMPILED):
-        assert [tier.target.level for tier in plan_tiers(program)] == [UNOPTIMISED, QUICKLY_COMPILED]
+        assert [tier.target.level for tier in plan_tiers(program)] == [UNOPTIMISED, PRECOMPILED_LEVEL, QUICKLY_COMPILED]
 
 
 def test_specialized_engine_is_compiled_with_the_model():
@@ -94,7 +99,7 @@ def test_specialized_engine_is_compiled_with_the_model():
 @pytest.mark.slow
 def test_best_cached_tier_is_loaded():
     levels = plan_tiers(unique(emit(oracle(2, 1), Reductions()), "cached").program)
-    optimized = build.build_target(levels[1].target)
+    optimized = build.build_target(levels[2].target)
     library, _ = load_tiered(levels)
     assert library._name == str(optimized)
     assert build.find_built(levels[0].target) is None
@@ -104,7 +109,7 @@ def test_best_cached_tier_is_loaded():
 def test_long_search_skips_the_unoptimized_tier():
     levels = plan_tiers(unique(emit(oracle(2, 1), Reductions()), "long").program)
     load_tiered(levels, expect_long_search=True)
-    assert [build.find_built(tier.target) is not None for tier in levels] == [False, True, False]
+    assert [build.find_built(tier.target) is not None for tier in levels] == [False, False, True, False]
 
 
 @pytest.mark.slow
@@ -113,7 +118,7 @@ def test_every_tier_gives_the_same_outcome():
     expected = search(compile_model(emitted, UNOPTIMISED))
     explorer = compile_tiered(emitted, UNOPTIMISED)
     assert search(explorer) == expected
-    for tier in plan_tiers(emitted.program)[1:]:
+    for tier in plan_tiers(emitted.program)[2:]:
         switch_to(explorer.core, tier.target)
         assert search(explorer) == expected
 
@@ -162,7 +167,7 @@ def test_switch_during_a_liveness_search_keeps_the_graph():
             found = copy_edges(calm)
             return [part.tolist() for part in (found.origin, found.target, found.action, found.shifts)], calm.bounds
 
-    faster = plan_tiers(model.explorer.emitted.program)[1].target
+    faster = plan_tiers(model.explorer.emitted.program)[2].target
     assert edges(lambda: None) == edges(lambda: switch_to(model.core, faster))
 
 
@@ -173,9 +178,9 @@ def test_long_search_switches_to_the_next_tier(monkeypatch):
     head = "static void model_expand(struct worker *w, const uint64_t *state)\n{"
     assert head in emitted.program.model
     broken = replace(emitted.program, model=emitted.program.model.replace(head, f"{head} times(INT64_MAX, 2); return;"))
-    levels = [plan_tiers(emitted.program)[0], Tier(plan_tiers(broken)[0].target, 0.001)]
+    levels = [plan_tiers(emitted.program)[0], Tier(plan_tiers(broken)[2].target, 0.001)]
     slowed = levels[0].target.text.replace(head, f"int usleep(unsigned);\n{head} usleep(1000);")
-    levels[0] = Tier(replace(levels[0].target, text=slowed), 0.0)
+    levels[0] = replace(levels[0], target=replace(levels[0].target, text=slowed))
     monkeypatch.setattr("oneleader.modelcheck.native.engine.plan_tiers", lambda *_: levels)
     with pytest.raises(NumberOverflowError):
         search(compile_tiered(emitted), threads=1)
@@ -205,3 +210,15 @@ def test_end_of_search_stops_the_optimizing_compiler(tmp_path, monkeypatch):
             optimizer.poll()
             pipe = stack.enter_context(compiler.started())
         compiler.assert_stopped(pipe)
+
+
+def test_initializing_a_library_again_does_not_disturb_its_search():
+    explorer = compile_tiered(emit(oracle(3, 3), Reductions(partial_order=True)), UNOPTIMISED)
+
+    def initialize(_):
+        for _ in range(10_000):
+            explorer.core.model_code_init()
+
+    with NativeSearch(explorer, Limits(threads=1)) as running:
+        outcome = running.run(initialize, every=0.001)
+    assert replace(outcome, seconds=0.0, bytes=0) == search(explorer, threads=1)
