@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.analysis.property_visibility import compute_read_set
-from oneleader.modelcheck.native.emit_context import EmitContext
+from oneleader.modelcheck.native.emit_context import EmitContext, emit_optional
 from oneleader.modelcheck.native.expressions import Context, emit_expression
-from oneleader.modelcheck.native.parameters import emit_capacity, emit_if, emit_number, emit_table
+from oneleader.modelcheck.native.parameters import emit_capacity, emit_number, emit_table
 from oneleader.modelcheck.native.reduce import compute_dead_message_masks
 from oneleader.modelcheck.native.rows import (
     block_masks,
@@ -17,7 +18,7 @@ from oneleader.modelcheck.native.rows import (
     emit_word_loop,
     merge_masks,
 )
-from oneleader.modelcheck.native.state_layout import Block, UnsupportedModelError
+from oneleader.modelcheck.native.state_layout import Block
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec.lint import reads, reads_of_step, walk_nodes
@@ -150,31 +151,31 @@ def _emit_record_leader(e: EmitContext, index: int, kind: ProcessKind) -> str:
     up = f"{kind.name}___up({row})"
     # An election counts as new relative to the history before stabilization, so the history is frozen afterwards.
     faulty = "model_phase == FAULTY && " if e.goals is not None and e.goals.elects else ""
-    return emit_if(
+    return emit_optional(
         led.count > 0,
-        f"    if ({faulty}{up} && {emit_expression(leader.condition, context)}) {{\n"
-        f"        const int64_t token = {emit_expression(leader.token, context)};\n"
-        f"        if (token >= 0 && token < {emit_number(led.count)})\n"
-        f"            {emit_set_bit(led, row, 'token')}\n    }}\n",
+        lambda: (
+            f"    if ({faulty}{up} && {emit_expression(leader.condition, context)}) {{\n"
+            f"        const int64_t token = {emit_expression(leader.token, context)};\n"
+            f"        if (token >= 0 && token < {emit_number(led.count)})\n"
+            f"            {emit_set_bit(led, row, 'token')}\n    }}\n"
+        ),
     )
 
 
 def _emit_property_check(e: EmitContext, item: CheckedProperty) -> str:
     """Return C code that checks a property if it is selected."""
-    is_selected = item in e.properties
-    number = emit_number(e.properties.index(item) if is_selected else 0)
+    return emit_optional(item in e.properties, partial(_emit_property_test, e, item))
+
+
+def _emit_property_test(e: EmitContext, item: CheckedProperty) -> str:
+    number = emit_number(e.properties.index(item) if item in e.properties else 0)
     report = f"found_in_step(w, {number})" if item.in_step else f"found_in_state(w, {number}, state)"
-    try:
-        test = f"    if ({is_found(e, item)}) {report};"
-    except UnsupportedModelError:
-        if is_selected:
-            raise
-        return ""
+    test = f"    if ({is_found(e, item)}) {report};"
     if (about := compute_read_set(e.protocol, item).about) is not None:
         test = e.emit_process_loop(e.model.kind_index[about], test)
     if item.in_step:
         test = f"    if ({_emit_read_set_changes(e, item)}) {{\n{test}\n    }}"
-    return emit_if(is_selected, test)
+    return test
 
 
 def _emit_read_set_changes(e: EmitContext, item: CheckedProperty) -> str:

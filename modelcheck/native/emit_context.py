@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import assert_never
@@ -11,11 +11,11 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.expressions import Context
 from oneleader.modelcheck.native.handlers import Bounds, EventFunction, is_same_event
 from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actions
-from oneleader.modelcheck.native.parameters import emit_number
+from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import (
     emit_row_address,
 )
-from oneleader.modelcheck.native.state_layout import Layout
+from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.spec.immutable import immutable
@@ -50,6 +50,16 @@ class Goals:
 
 def goals_of(claim: Property) -> Goals:
     return Goals((claim.expression,) if claim.then is None else (claim.expression, claim.then), claim.about)
+
+
+def emit_optional(is_enabled: bool, emit_body: Callable[[], str]) -> str:
+    """Translate a part of the spec that only some searches use. If it is unsupported, only those searches fail."""
+    try:
+        return emit_if(is_enabled, emit_body())
+    except UnsupportedModelError:
+        if is_enabled:
+            raise
+        return ""
 
 
 @dataclass(frozen=True)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from oneleader.modelcheck.native.checks import emit_has_led_above
-from oneleader.modelcheck.native.emit_context import EmitContext, Goals, goals_of
+from oneleader.modelcheck.native.emit_context import EmitContext, Goals, emit_optional, goals_of
 from oneleader.modelcheck.native.expressions import emit_expression
 from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.labels import SORT_BITS, TICK, ActionKind, list_actions
@@ -18,7 +19,6 @@ from oneleader.modelcheck.native.rows import (
     emit_word_loop,
     merge_masks,
 )
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.world import emit_erase_call
 from oneleader.spec.environment import StateLoss
 from oneleader.spec.own_quorum import find_local_quorum
@@ -40,6 +40,8 @@ def emit_definitions(e: EmitContext) -> str:
 def emit_goal_functions(e: EmitContext) -> str:
     goals = e.goals or Goals()
     tests = "".join(_emit_goal_choices(e))
+    uses_own_quorum = e.labelled and any(claim.quorum_is_own for claim in e.model.protocol.properties)
+    quorum_test = emit_optional(uses_own_quorum, lambda: "\n".join(_emit_not_minimal_quorum(e)))
     return (
         "#ifdef MODEL_LIVENESS\n"
         "static int model_holds(const uint64_t *state, uint32_t which, int64_t me)\n{\n"
@@ -56,7 +58,7 @@ def emit_goal_functions(e: EmitContext) -> str:
         + "\n    pack(rows, out);\n}\n\n"
         "static int model_is_not_asked(const uint64_t *state, uint64_t gone)\n{\n"
         "    uint64_t rows[ROW_CAPACITY];\n    unpack(state, rows);\n    (void)gone; (void)rows;\n"
-        + ("" if goals.elects else "\n".join([*_emit_others_down(e), *_emit_not_minimal_quorum(e)]))
+        + ("" if goals.elects else "\n".join([*_emit_others_down(e), quorum_test]))
         + "\n    return 0;\n}\n#endif"
     )
 
@@ -74,11 +76,7 @@ def _emit_goal_choices(e: EmitContext) -> Iterator[str]:
     if e.goals is not None and e.goals not in choices:
         choices.append(e.goals)
     for goals in choices:
-        try:
-            yield emit_if(goals == e.goals, _emit_goal_tests(e, goals))
-        except UnsupportedModelError:
-            if goals == e.goals:
-                raise
+        yield emit_optional(goals == e.goals, partial(_emit_goal_tests, e, goals))
 
 
 def _emit_goal_tests(e: EmitContext, goals: Goals) -> str:
@@ -121,7 +119,6 @@ def _emit_not_minimal_quorum(e: EmitContext) -> Iterator[str]:
     index = e.model.kind_index[own.kind]
     size, members = e.model.sizes[index], f"l{own.parameters[0].identity}"
     body = emit_expression(own.body, replace(e.context("rows"), kind=own.kind))
-    yield emit_if(not any(claim.quorum_is_own for claim in e.model.protocol.properties), "return 0;")
     yield f"    const uint64_t all = UINT64_C({2**size - 1}), left = all & ~(gone >> {sum(e.model.sizes[:index])});"
     yield f"    for (int out = -1; out < {size}; out++) {{"
     yield f"    const uint64_t {members} = out < 0 ? left : left & ~(UINT64_C(1) << out);"

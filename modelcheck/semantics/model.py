@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import Enum
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -274,10 +274,6 @@ class Model(Instance):
         """The read set of each step property, by property name."""
         claims = (claim for claim in self.protocol.properties if claim.kind is PropertyKind.STEP)
         return {claim.name: reads_of_step(self.protocol, claim) for claim in claims}
-
-    def without_properties(self) -> Model:
-        """Return the model with the same steps and no declared properties."""
-        return replace(self, protocol=replace(self.protocol, properties=()))
 
     def fault(self, kind: FaultKind) -> Fault | None:
         return next((f for f in self.faults if f.kind is kind), None)

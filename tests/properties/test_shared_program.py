@@ -21,7 +21,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.engine import NativeSearch, compile_tiered
 from oneleader.modelcheck.native.tiers import plan_tiers
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options, build_models, run_check
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import PropertyKind
@@ -129,6 +130,46 @@ def test_properties_of_raft_keep_their_goals_and_reductions():
     model = build_raft_model()
     for claim, wanted in zip(liveness_properties(model), (ALL, ALL - {DEAD_MESSAGES}, ALL | {REBASED}), strict=True):
         assert_same_graphs(model, claim, wanted)
+
+
+WITH_MAP_PARAMETER = """protocol counter
+process node:
+    term: nat = 0
+    marked: map from node to bool = false
+    timer tick: 1 s
+network: loss, duplication, reordering
+faults: none
+fairness: eventually calm, weak timeout
+on start:
+    reset tick
+on timeout tick:
+    term := term + 1
+    reset tick
+define is_marked(marks: map from node to bool): exists n in node: marks[n]
+leads_to selected: true ~> false
+check quick: 2 nodes, term <= 1
+"""
+
+
+@pytest.mark.parametrize(
+    ("declarations", "safety_engine"),
+    [
+        ("safety other: not is_marked(marked)", "native"),
+        ("recovers other: not is_marked(marked)", "native"),
+        ("leader if is_marked(marked) with token term", "python"),
+        (
+            "define quorum(s: set of node): size(s) == 2 and not is_marked(marked)\nrecovers other with a quorum: true",
+            "native",
+        ),
+    ],
+)
+def test_unsupported_declaration_affects_only_searches_that_use_it(declarations, safety_engine, tmp_path):
+    path = tmp_path / "counter.elect"
+    path.write_text(f"{WITH_MAP_PARAMETER}{declarations}\n")
+    protocol = api.load(path)
+    (exploration,) = run_check(protocol, protocol.checks[0], Options(only=frozenset({"selected"}))).explorations
+    # The Python engine cannot shift terms, so it would leave the property undecided.
+    assert (exploration.engine, exploration.answer) == (safety_engine, Answer.VIOLATED)
 
 
 @pytest.mark.slow
