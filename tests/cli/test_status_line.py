@@ -6,7 +6,10 @@ import io
 import sys
 import threading
 
-from oneleader.cli import status_line
+import pytest
+
+from oneleader.cli import demo, status_line
+from oneleader.cli.options.nodes import DemoOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.status_line import ERASE, StatusLine, show_status_when_slow
 
@@ -69,3 +72,13 @@ def test_redirected_streams_are_left_alone(capsys):
     streams = sys.stdout, sys.stderr
     with show_status_when_slow("running check"):
         assert (sys.stdout, sys.stderr) == streams
+
+
+@pytest.mark.parametrize(("stream_type", "lines"), [(Terminal, 1), (io.StringIO, 0)])
+def test_demo_reports_progress_on_a_terminal_before_it_reads_the_spec(stream_type, lines, monkeypatch):
+    stream = stream_type()
+    monkeypatch.setattr(sys, "stderr", stream)
+    monkeypatch.setattr(demo, "read", lambda _: sys.exit())
+    with pytest.raises(SystemExit):
+        demo.run(DemoOptions())
+    assert len(stream.getvalue().splitlines()) == lines
