@@ -68,7 +68,12 @@ class CompilationError(Exception):
 def get_requested_compiler() -> tuple[str, tuple[str, ...]] | None:
     """Return the environment variable that specifies a compiler and its command, or None if none is set."""
     for variable in ("ONELEADER_CC", "CC"):
-        if command := shlex.split(os.environ.get(variable, "")):
+        setting = os.environ.get(variable, "")
+        try:
+            command = shlex.split(setting)
+        except ValueError:  # With an unbalanced quote, the setting can only be the name of a program.
+            command = [setting]
+        if command:
             return variable, tuple(command)
     return None
 

@@ -278,9 +278,10 @@ def test_the_native_engine_cannot_be_forced_without_a_compiler(tmp_path: Path) -
     assert done.stderr == "oneleader: no C compiler was found\n"
 
 
-def test_missing_configured_compiler_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("ONELEADER_CC", "nocc -m64")
-    said = "ONELEADER_CC is set to `nocc`, but that program was not found"
+@pytest.mark.parametrize(("setting", "program"), [("nocc -m64", "nocc"), ('gcc "', 'gcc "')])
+def test_missing_configured_compiler_is_reported(setting, program, monkeypatch):
+    monkeypatch.setenv("ONELEADER_CC", setting)
+    said = f"ONELEADER_CC is set to `{program}`, but that program was not found"
     (remark,) = prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Choice()).remarks
     assert remark.startswith(f"using the slower Python engine: {said}. By default it skips ")
     assert "set ONELEADER_CC to a working C compiler" in remark
