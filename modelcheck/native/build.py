@@ -86,7 +86,8 @@ def iter_compilers() -> Iterator[tuple[str, ...]]:
     for name in ("cc", "gcc", "clang"):
         yield (name,)
     if importlib.util.find_spec("ziglang") is not None:
-        yield (sys.executable, "-m", "ziglang", "cc")
+        # Zig sanitizes unoptimized code by default, and takes about 20 seconds to build the runtime for that.
+        yield (sys.executable, "-m", "ziglang", "cc", "-fno-sanitize=undefined")
 
 
 def find_compilers() -> list[tuple[str, ...]]:

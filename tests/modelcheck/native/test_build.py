@@ -19,7 +19,7 @@ import pytest
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions
 from oneleader.modelcheck.liveness.model_preparation import prepare_election_model
-from oneleader.modelcheck.native.build import FLAGS, OPTIMISED
+from oneleader.modelcheck.native.build import FLAGS, OPTIMISED, iter_compilers
 from oneleader.modelcheck.native.build import build as build_library
 from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.emit_context import Goals
@@ -276,6 +276,14 @@ def test_the_native_engine_cannot_be_forced_without_a_compiler(tmp_path: Path) -
     done = run(tmp_path / "cache", "--engine", "native", PATH=str(tmp_path))
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr == "oneleader: no C compiler was found\n"
+
+
+def test_bundled_compiler_runs_without_its_sanitizer(monkeypatch):
+    for variable in ("CC", "ONELEADER_CC"):
+        monkeypatch.delenv(variable, raising=False)
+    monkeypatch.setattr("importlib.util.find_spec", lambda _: object())
+    (zig,) = (command for command in iter_compilers() if "ziglang" in command)
+    assert "-fno-sanitize=undefined" in zig
 
 
 @pytest.mark.parametrize(("setting", "program"), [("nocc -m64", "nocc"), ('gcc "', 'gcc "')])
