@@ -8,11 +8,12 @@ import os
 import socket
 import threading
 from collections.abc import AsyncIterator, Iterator
+from concurrent import futures
 from types import TracebackType
 
 from oneleader.locks.background import Duration, OpenBlocks, convert_to_seconds
 from oneleader.locks.lease_client import LeaseClient, compute_call_timeout
-from oneleader.locks.termination import delay_termination, install_handler
+from oneleader.locks.termination import delay_termination, install_handler, wait_interruptibly, wake_periodically
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.urls import parse_lock_url
 from oneleader.runtime.transport.tls import TlsFiles
@@ -40,7 +41,7 @@ class Lease:
     def wait(self, seconds: float) -> bool:
         """Block for `seconds` or until the lock is lost, and return `held()`."""
         if self.held():
-            self._client.ended.wait(seconds)
+            wait_interruptibly(self._client.ended.wait, seconds)
         return self.held()
 
 
@@ -131,6 +132,7 @@ class Lock:
         with delay_termination(interrupt):
             try:
                 client.start()
+                wait_interruptibly(lambda timeout: futures.wait([client.obtained], timeout).done)
                 lease = Lease(client, client.obtained.result())
                 yield lease
                 self._require_not_lost(client, lease)
@@ -161,7 +163,7 @@ class Lock:
             return False
 
         client.on_loss = report_loss
-        with delay_termination(interrupt):
+        with delay_termination(interrupt), wake_periodically(loop):
             try:
                 client.start()
                 lease = Lease(client, await asyncio.wrap_future(client.obtained))

@@ -5,15 +5,23 @@ An application that handles or ignores SIGTERM itself is left alone.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import math
 import os
 import signal
 import threading
+import time
 from collections.abc import Callable, Iterator
 
 GRACE_SECONDS = 5.0
 """Seconds after which the process terminates even if a block is still running. That lock then expires."""
 EXIT_STATUS = 128 + signal.SIGTERM
+SIGNAL_CHECK_SECONDS = 0.5
+"""The longest time for which a lock blocks a thread without letting signal handlers run.
+
+A signal does not wake the main thread if it arrives just before that thread blocks, or if another thread receives it.
+`signal.set_wakeup_fd` would solve this, but it belongs to the application's event loop."""
 
 _interrupts: list[Callable[[], bool]] = []
 _terminating: set[int] = set()
@@ -44,6 +52,30 @@ def delay_termination(interrupt: Callable[[], bool]) -> Iterator[None]:
             _interrupts.remove(interrupt)
         if os.getpid() in _terminating and not _interrupts:
             _send_sigterm()
+
+
+def wait_interruptibly(wait: Callable[[float], object], seconds: float = math.inf) -> None:
+    """Call `wait` with short timeouts until it returns a true value or `seconds` have passed."""
+    deadline = time.monotonic() + seconds
+    while (remaining := deadline - time.monotonic()) > 0:
+        if wait(min(remaining, SIGNAL_CHECK_SECONDS)):
+            return
+
+
+@contextlib.contextmanager
+def wake_periodically(loop: asyncio.AbstractEventLoop) -> Iterator[None]:
+    """Wake an event loop regularly during the block, so that pending signal handlers run."""
+    timer: asyncio.TimerHandle
+
+    def reschedule() -> None:
+        nonlocal timer
+        timer = loop.call_later(SIGNAL_CHECK_SECONDS, reschedule)
+
+    timer = loop.call_later(SIGNAL_CHECK_SECONDS, reschedule)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 def _send_sigterm() -> None:

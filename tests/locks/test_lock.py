@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import shutil
 import signal
 import time
@@ -14,6 +15,8 @@ import pytest
 from oneleader import Lock, LockLostError
 from tests.locks.stores_support import Store, start_python
 from tests.support.ports import free_ports
+from tests.support.processes import wait_until_blocked
+from tests.support.waiting import TIMEOUT_SECONDS
 
 
 def test_threads_that_share_a_lock_exclude_each_other(store: Store, name: str) -> None:
@@ -179,10 +182,43 @@ asyncio.run(work())
 def test_sigterm_ends_block_releases_lock_and_terminates(file_url: str, holder: str) -> None:
     with start_python("-c", PROLOGUE + HOLDERS[holder], file_url) as process:
         assert process.stdout.readline() == "held\n"
+        if holder != "task":
+            wait_until_blocked(process.pid)
         process.terminate()
         assert (process.stdout.read(), process.wait()) == ("stopped\n", -signal.SIGTERM)
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
         assert lease.token == 2
+
+
+SIGNAL_OTHER_THREAD = """
+def receive_sigterm():
+    os.read(signal_request, 1)
+    signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+threading.Thread(target=receive_sigterm, daemon=True).start()
+"""
+WAITERS = {
+    "task_in_block": HOLDERS["task"],
+    "main_thread_in_wait": HOLDERS["main_thread"]
+    .replace("lock:", "lock as lease:")
+    .replace("time.sleep", "lease.wait"),
+    "main_thread_acquiring": """
+print("held")
+oneleader.Lock(sys.argv[1], "b").__enter__()
+""",
+}
+
+
+@pytest.mark.parametrize("waiter", WAITERS)
+def test_sigterm_that_interrupts_no_system_call_is_handled(file_url: str, tmp_path: Path, waiter: str) -> None:
+    # A signal to another thread has the same effect as one that arrives just before the main thread blocks.
+    request = tmp_path / "request"
+    os.mkfifo(request)
+    program = PROLOGUE + "signal_request = os.open(sys.argv[2], os.O_RDWR)" + SIGNAL_OTHER_THREAD + WAITERS[waiter]
+    with Lock(file_url, "b", ttl="1h"), start_python("-c", program, file_url, str(request)) as process:
+        assert process.stdout.readline() == "held\n"
+        wait_until_blocked(process.pid)
+        request.write_bytes(b"x")
+        assert process.wait(TIMEOUT_SECONDS) == -signal.SIGTERM
 
 
 @pytest.mark.slow
@@ -192,6 +228,7 @@ def test_own_sigterm_handler_is_kept_and_exit_releases_lock(file_url: str) -> No
         "-c", program + HOLDERS["other_thread"].replace("=work", "=work, daemon=True"), file_url
     ) as process:
         assert process.stdout.readline() == "held\n"
+        wait_until_blocked(process.pid)
         process.terminate()
         assert process.wait() == 7
     with Lock(file_url, "a", ttl="1h", timeout=0) as lease:
@@ -203,6 +240,7 @@ def test_sigterm_terminates_block_that_ignores_it_and_keeps_lock(file_url: str) 
     program = PROLOGUE + "oneleader.locks.termination.GRACE_SECONDS = 0.1"
     with start_python("-c", program + HOLDERS["other_thread"].replace("lease.wait", "time.sleep"), file_url) as process:
         assert process.stdout.readline() == "held\n"
+        wait_until_blocked(process.pid)
         process.terminate()
         assert process.wait() == -signal.SIGTERM
     with pytest.raises(TimeoutError), Lock(file_url, "a", timeout=0):

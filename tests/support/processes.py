@@ -7,6 +7,8 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
+from tests.support.waiting import eventually
+
 
 def process_state(pid: int) -> str:
     """Return a process's state letter, such as T (stopped) or Z (zombie), or "" if there is no such process."""
@@ -16,6 +18,18 @@ def process_state(pid: int) -> str:
         return Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")[2].split()[0]
     except OSError:
         return ""
+
+
+def wait_until_blocked(pid: int) -> None:
+    """Wait until all threads of a process sleep.
+
+    If a signal arrives just before a call such as `time.sleep` blocks, CPython runs its handler only after the call."""
+
+    def is_blocked() -> bool:
+        threads = [int(path.name) for path in Path(f"/proc/{pid}/task").glob("*")]
+        return all(process_state(thread) in ("S", "I") for thread in (*threads, pid))
+
+    eventually(is_blocked, "the process to block")
 
 
 def command_lines() -> dict[int, str]:
