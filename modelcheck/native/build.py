@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import errno
 import hashlib
 import importlib.util
 import os
@@ -36,6 +37,7 @@ FLAGS = (
     "-pthread",
     "-fno-asynchronous-unwind-tables",
 )
+DISK_FULL_ERRORS = (errno.ENOSPC, errno.EDQUOT)
 
 _hardest = ContextVar("_hardest", default=OPTIMISED)
 _owner_threads: dict[Path, int] = {}
@@ -63,6 +65,11 @@ class CompilerNotFoundError(Exception):
 
 class CompilationError(Exception):
     """The C compiler did not produce a loadable library. The message gives the reason in one line."""
+
+    @property
+    def is_disk_full(self) -> bool:
+        """Whether the reason is a lack of disk space. A compiler reports that only as text."""
+        return any(os.strerror(number) in str(self) for number in DISK_FULL_ERRORS)
 
 
 def get_requested_compiler() -> tuple[str, tuple[str, ...]] | None:
@@ -224,12 +231,25 @@ def load(path: Path, parameters: bytes = b"") -> ctypes.CDLL:
 @cache
 def _load_copy(path: Path, thread_id: int, parameters: bytes) -> tuple[ctypes.CDLL, object]:
     """Return a copy of a library and the memory of its parameters, which must live as long as the library."""
-    with scratch_directory(writable_cache()) as scratch:
-        library = ctypes.CDLL(str(shutil.copy(path, scratch / f"{thread_id}-{path.name}")))
+    try:
+        with scratch_directory(writable_cache()) as scratch:
+            library = ctypes.CDLL(str(shutil.copy(path, scratch / f"{thread_id}-{path.name}")))
+    except OSError as problem:
+        if problem.errno not in DISK_FULL_ERRORS or not hasattr(os, "memfd_create"):
+            raise
+        library = _load_from_memory(path)
     memory = (ctypes.c_int64 * (len(parameters) // ctypes.sizeof(ctypes.c_int64))).from_buffer_copy(parameters)
     if parameters:
         library.model_configure(memory)
     return library, memory
+
+
+def _load_from_memory(path: Path) -> ctypes.CDLL:
+    """Load a copy of a library without using disk space. This needs Linux, and uses up a file descriptor."""
+    # The descriptor stays open, because the loader would mistake a later file with the same number for this one.
+    copy = Path(f"/proc/self/fd/{os.memfd_create(path.name)}")
+    copy.write_bytes(path.read_bytes())
+    return ctypes.CDLL(str(copy))
 
 
 def _try_compilers(target: Target) -> Steps:
@@ -285,6 +305,7 @@ def _cache_key(target: Target, command: tuple[str, ...], suffix: str) -> str:
 
 
 def _extract_error_line(output: str) -> str:
-    """Return the first line of compiler output that mentions an error, or else the last line."""
+    """Return the first line of compiler output that mentions a full disk or an error, or else the last line."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
-    return next((line for line in lines if "error" in line), lines[-1] if lines else "")
+    phrases = (*map(os.strerror, DISK_FULL_ERRORS), "error")
+    return next((line for phrase in phrases for line in lines if phrase in line), lines[-1] if lines else "")

@@ -30,9 +30,11 @@ TOO_MANY_STATES_FOR_LIVENESS = f"too many states for the Python engine to check 
 
 
 def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
-    """Explain why the Python engine is used, what it leaves out, and how to get a compiler."""
+    """Explain why the Python engine is used, what it leaves out, and how to get the native engine."""
     fix = f"install gcc or clang, or ziglang: {format_install_command('compiler')}"
-    if requested := get_requested_compiler():
+    if isinstance(problem, CompilationError) and problem.is_disk_full:
+        fix = "free some disk space, or set ONELEADER_CACHE to a directory on another disk"
+    elif requested := get_requested_compiler():
         fix = f"set {requested[0]} to a working C compiler, or unset it and {fix}"
     elif isinstance(problem, CompilationError):
         fix = f"set CC to a working C compiler, or {fix}"

@@ -1,10 +1,13 @@
 """A template means the same whether its parameters are constants or are supplied at run time."""
 
 import ctypes
+import errno
+import os
+import tempfile
 
 import pytest
 
-from oneleader.modelcheck.native.build import UNOPTIMISED, build, load
+from oneleader.modelcheck.native.build import UNOPTIMISED, CompilationError, build, load
 from oneleader.modelcheck.native.parameters import (
     emit_bits,
     emit_capacity,
@@ -15,6 +18,7 @@ from oneleader.modelcheck.native.parameters import (
     parameterize,
     specialize,
 )
+from oneleader.modelcheck.search.no_compiler import describe_fallback
 from tests.compiler import needs_compiler
 
 
@@ -45,6 +49,30 @@ def test_both_programs_compute_the_same_value(groups, expected):
         library = load(build(text, UNOPTIMISED), parameters)
         library.compute.restype = ctypes.c_uint64
         assert library.compute() == expected
+
+
+def fail_with_full_disk(*_, **__):
+    raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+
+@needs_compiler
+@pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="needs Linux")
+def test_cached_library_loads_on_a_full_disk_with_separate_parameters(monkeypatch):
+    programs = [parameterize(emit_program([[digit]])) for digit in (6, 7, 8)]
+    build(programs[0].text, UNOPTIMISED)
+    monkeypatch.setattr(tempfile, "mkdtemp", fail_with_full_disk)
+    libraries = [load(build(text, UNOPTIMISED), parameters) for text, parameters in programs]
+    assert [library.compute() for library in libraries] == [6, 7, 8]
+
+
+@needs_compiler
+def test_full_disk_is_not_blamed_on_the_compiler(monkeypatch):
+    monkeypatch.setattr(tempfile, "mkdtemp", fail_with_full_disk)
+    with pytest.raises(CompilationError) as raised:
+        build("int never_cached;")
+    advice = describe_fallback(raised.value)
+    assert "ONELEADER_CACHE" in advice
+    assert "ziglang" not in advice
 
 
 def test_unmarked_difference_between_iterations_is_an_error():
