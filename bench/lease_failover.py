@@ -39,9 +39,9 @@ from bench.servers import (
     RedisServer,
     Server,
     ZooKeeperServer,
-    free_ports,
 )
 from bench.tables import document, markdown_table
+from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.lease_failover"
 CLIENTS = 3

@@ -7,7 +7,6 @@ import contextlib
 import json
 import os
 import re
-import socket
 import subprocess
 import sys
 import time
@@ -164,13 +163,6 @@ def etcd_version() -> str | None:
 
 
 # Running a cluster ----------------------------------------------------------------------------------------------------
-
-
-def free_ports(count: int) -> list[int]:
-    """Return `count` unused ports."""
-    with contextlib.ExitStack() as stack:
-        opened = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [listener.getsockname()[1] for listener in opened]
 
 
 async def read_http_body(reader: asyncio.StreamReader) -> bytes:

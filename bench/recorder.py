@@ -28,7 +28,7 @@ from types import ModuleType
 from typing import Any, NamedTuple
 
 from bench.measure import describe_machine
-from bench.members import RunningCluster, Timers, free_ports, oneleader, start_cluster
+from bench.members import RunningCluster, Timers, oneleader, start_cluster
 from bench.processes import cpu_seconds
 from bench.tables import document, markdown_table
 from oneleader.generated.raft.messages import Heartbeat
@@ -40,6 +40,7 @@ from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.storage import MemoryStorage
 from oneleader.runtime.trace import record_trace
 from oneleader.runtime.wire import Letter, codec_of
+from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.recorder"
 TIMERS = Timers(150, 300, 50)

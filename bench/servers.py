@@ -15,6 +15,7 @@ from pathlib import Path
 
 from oneleader.runtime.coordination.tls import context_for
 from oneleader.runtime.transport.tls import TlsFiles
+from tests.support.ports import free_ports
 
 JARS = tuple(Path("/usr/share/java") / name for name in ("zookeeper.jar", "slf4j-simple.jar"))
 """The paths in Debian's package. The manifests of these jars name their other dependencies."""
@@ -289,12 +290,3 @@ def send_request(port: int, asked: bytes, tls: ssl.SSLContext | None = None) -> 
             return answer
     except OSError:
         return b""
-
-
-def free_ports(count: int) -> list[int]:
-    """Return `count` loopback ports that are currently unused."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports: list[int] = [listener.getsockname()[1] for listener in sockets]
-    for listener in sockets:
-        listener.close()
-    return ports

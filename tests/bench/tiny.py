@@ -19,8 +19,9 @@ from pathlib import Path
 from unittest.mock import patch
 
 from bench import intervals, liveness, proofs
-from bench.members import Timers, free_ports
+from bench.members import Timers
 from bench.search import Task
+from tests.support.ports import free_ports
 
 SAVED = "saved.json"
 SMALL_SEARCH = Task("tests/oracles/raft_election.elect", "3 nodes, term <= 3", reductions=())
