@@ -10,9 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from oneleader.modelcheck.native.rows import (
-    emit_row_address,
-)
+from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.native.symmetry import emit_exchanges, emit_signatures, symmetric_kinds

@@ -11,13 +11,7 @@ from oneleader.modelcheck.native.emit_context import EmitContext, emit_optional
 from oneleader.modelcheck.native.expressions import Context, emit_expression
 from oneleader.modelcheck.native.parameters import emit_capacity, emit_number, emit_table
 from oneleader.modelcheck.native.reduce import compute_dead_message_masks
-from oneleader.modelcheck.native.rows import (
-    block_masks,
-    emit_mask_loop,
-    emit_set_bit,
-    emit_word_loop,
-    merge_masks,
-)
+from oneleader.modelcheck.native.rows import block_masks, emit_mask_loop, emit_set_bit, emit_word_loop, merge_masks
 from oneleader.modelcheck.native.state_layout import Block
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty

@@ -13,9 +13,7 @@ from oneleader.modelcheck.native.flags import emit_connectivity_test, is_able
 from oneleader.modelcheck.native.handler_calls import fault_label, run
 from oneleader.modelcheck.native.network import emit_decode_arguments
 from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_number, emit_table
-from oneleader.modelcheck.native.rows import (
-    emit_mask,
-)
+from oneleader.modelcheck.native.rows import emit_mask
 from oneleader.modelcheck.native.state_layout import WORD_BITS, SentMessageType
 from oneleader.spec.environment import MessageStep, steps_of_messages
 from oneleader.spec.protocol import Message, ProcessKind

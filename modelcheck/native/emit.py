@@ -18,10 +18,7 @@ from oneleader.modelcheck.native.parameters import emit_capacity, emit_number, e
 from oneleader.modelcheck.native.partial_order import as_c as partial_order
 from oneleader.modelcheck.native.program import Dimensions, Program
 from oneleader.modelcheck.native.reduce import emit_reductions
-from oneleader.modelcheck.native.rows import (
-    emit_accessors,
-    emit_pack_functions,
-)
+from oneleader.modelcheck.native.rows import emit_accessors, emit_pack_functions
 from oneleader.modelcheck.native.shift_numbers import emit_rebase
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError

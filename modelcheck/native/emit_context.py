@@ -12,9 +12,7 @@ from oneleader.modelcheck.native.expressions import Context
 from oneleader.modelcheck.native.handlers import Bounds, EventFunction, is_same_event
 from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actions
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
-from oneleader.modelcheck.native.rows import (
-    emit_row_address,
-)
+from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties

@@ -7,9 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import assert_never
 
 from oneleader.modelcheck.native.history_variables import quantify_leaders, quantify_messages
-from oneleader.modelcheck.native.rows import (
-    emit_row_address,
-)
+from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_constant, fresh_name, local_name
 from oneleader.modelcheck.semantics.evaluate import kind_of

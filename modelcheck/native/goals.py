@@ -12,13 +12,7 @@ from oneleader.modelcheck.native.expressions import emit_expression
 from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.labels import SORT_BITS, TICK, ActionKind, list_actions
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
-from oneleader.modelcheck.native.rows import (
-    block_masks,
-    emit_clear_masks,
-    emit_set_bit,
-    emit_word_loop,
-    merge_masks,
-)
+from oneleader.modelcheck.native.rows import block_masks, emit_clear_masks, emit_set_bit, emit_word_loop, merge_masks
 from oneleader.modelcheck.native.world import emit_erase_call
 from oneleader.spec.environment import StateLoss
 from oneleader.spec.own_quorum import find_local_quorum

@@ -12,10 +12,7 @@ from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.native.expressions import Context, emit_expression, emit_map_entry, emit_set_loop
 from oneleader.modelcheck.native.parameters import emit_capacity, emit_number
-from oneleader.modelcheck.native.rows import (
-    emit_set_bit,
-    flat_cell,
-)
+from oneleader.modelcheck.native.rows import emit_set_bit, flat_cell
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, local_name, to_code
 from oneleader.modelcheck.semantics.model import Model

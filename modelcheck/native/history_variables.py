@@ -9,10 +9,7 @@ from collections.abc import Callable
 
 from oneleader.modelcheck.native.network import emit_decode_arguments
 from oneleader.modelcheck.native.parameters import emit_bits, emit_number
-from oneleader.modelcheck.native.rows import (
-    emit_mask,
-    emit_row_address,
-)
+from oneleader.modelcheck.native.rows import emit_mask, emit_row_address
 from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType
 from oneleader.modelcheck.native.values import fresh_name, local_name
 from oneleader.modelcheck.semantics.evaluate import kind_of

@@ -5,11 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
-from oneleader.modelcheck.native.rows import (
-    emit_row_address,
-    get,
-    put,
-)
+from oneleader.modelcheck.native.rows import emit_row_address, get, put
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.native.values import c_type, from_code

@@ -9,11 +9,7 @@ from typing import NamedTuple
 from oneleader.modelcheck.analysis.dead_messages import DeadMessages
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.parameters import emit_bits, emit_capacity, emit_each, emit_if, emit_number, emit_table
-from oneleader.modelcheck.native.rows import (
-    block_masks,
-    emit_row_address,
-    get,
-)
+from oneleader.modelcheck.native.rows import block_masks, emit_row_address, get
 from oneleader.modelcheck.native.state_layout import EMPTY_BLOCK, Block, Layout, SentMessageType, encode
 from oneleader.modelcheck.semantics.model import Name, Packet
 from oneleader.spec.protocol import ProcessKind

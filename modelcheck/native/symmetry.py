@@ -11,12 +11,7 @@ from itertools import combinations
 from math import prod
 
 from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_if, emit_number, emit_table
-from oneleader.modelcheck.native.rows import (
-    emit_cell_position,
-    emit_mask_loop,
-    emit_row_address,
-    get,
-)
+from oneleader.modelcheck.native.rows import emit_cell_position, emit_mask_loop, emit_row_address, get
 from oneleader.modelcheck.native.state_layout import (
     Block,
     Dim,

@@ -10,18 +10,10 @@ from oneleader.modelcheck.native.flags import are, emit_set_flags
 from oneleader.modelcheck.native.handler_calls import fault_label, run
 from oneleader.modelcheck.native.labels import HEAL, ActionKind
 from oneleader.modelcheck.native.parameters import emit_bits, emit_if, emit_number
-from oneleader.modelcheck.native.rows import (
-    get,
-)
+from oneleader.modelcheck.native.rows import get
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.values import emit_constant
-from oneleader.spec.environment import (
-    RECOVERY,
-    RESUMPTION,
-    NetworkStep,
-    ProcessStep,
-    StateLoss,
-)
+from oneleader.spec.environment import RECOVERY, RESUMPTION, NetworkStep, ProcessStep, StateLoss
 from oneleader.spec.protocol import Fault, ProcessKind, Variable
 from oneleader.spec.types import MapType
 
