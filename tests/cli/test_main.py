@@ -189,3 +189,16 @@ def test_wrong_size_option_suggests_the_size_option_of_the_command(command: str,
     result = run_cli(command, "raft", wrong, "3")
     assert result.returncode == 2
     assert re.findall(r"--\w+", result.stderr.partition("Error:")[2]) == [wrong, right]
+
+
+INTERRUPT_IMPORT = """
+import signal, sys
+sys.addaudithook(lambda event, args: event == "import" and args[0] == "click" and signal.default_int_handler(2, None))
+from oneleader.__main__ import main
+main()
+"""
+
+
+def test_interrupt_during_imports_prints_no_traceback():
+    result = subprocess.run([sys.executable, "-c", INTERRUPT_IMPORT], capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (130, "")

@@ -9,10 +9,12 @@ from typing import Any
 import click
 from click.testing import CliRunner
 
-from oneleader.__main__ import main
+try:
+    from oneleader.cli.main import app
+except ModuleNotFoundError:  # The recording scripts use this module with a released version, which has another path.
+    from oneleader.__main__ import main
 
-# The recording scripts use this module with a released version, in which the command line has another path.
-app = sys.modules[main.__module__].app
+    app = sys.modules[main.__module__].app
 
 KINDS = {"text": "str", "path": "Path", "integer": "int", "float": "float", "parse_seconds": "float", "boolean": "bool"}
 
