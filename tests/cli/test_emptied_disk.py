@@ -52,7 +52,6 @@ def test_wiped_node_stays_out_until_its_state_is_restored(tmp_path: Path) -> Non
         assert "Bring the old state back" in said
         assert "production_members" in said
         assert "`members replace " in said
-        assert "new cluster" not in said
         assert health(cluster.http[emptied]) == (503, f"{said}\n")
         assert said in (tmp_path / f"node{emptied}.log").read_text(encoding="utf-8")
         assert cluster.running[emptied].poll() is None

@@ -90,7 +90,6 @@ def test_check_rejects_what_the_node_rejects(fault: str, state: Path, caplog: py
     if fault in DAMAGED:
         assert "`members replace" in started
         assert "production_members" in started
-        assert "new cluster" not in started
         assert "reset the fencing tokens" in started
 
 

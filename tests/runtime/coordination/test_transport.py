@@ -271,7 +271,7 @@ def test_each_cause_of_an_outage_is_logged_once_up_to_a_limit(tmp_path: Path, ca
     asyncio.run(main())
     logged = [line.rpartition(": ")[2] for line in caplog.messages if line.startswith("cannot use the lock service")]
     assert logged == ["connection refused", "WRONGPASS", "a", "b", "c"]
-    assert "does not answer" not in caplog.text
+    assert sum(record.levelname == "WARNING" for record in caplog.records) == len(logged)
 
 
 def test_node_with_injected_lock_service_requests_configured_lease(tmp_path: Path) -> None:
