@@ -19,8 +19,8 @@ def recheck(certificate):
     return status, json.loads(output)
 
 
-def read_report(name):
-    return lzma.decompress((DEBF372C / f"{name}-report.html.xz").read_bytes()).decode()
+def read_report(name, release=DEBF372C):
+    return lzma.decompress((release / f"{name}-report.html.xz").read_bytes()).decode()
 
 
 def check_report(html, directory):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterator
 from types import ModuleType
 from urllib.error import URLError
@@ -100,3 +101,20 @@ def public_names(module: ModuleType) -> list[str]:
             if isinstance(value, type):
                 names += [f"{name}.{attribute}" for attribute in vars(value) if not attribute.startswith("_")]
     return sorted(names)
+
+
+def describe_interface(value: object) -> dict[str, list[str]]:
+    """Describe a function or class by its positional and keyword parameters, and its own public attributes."""
+    try:
+        parameters = list(inspect.signature(value).parameters.values())
+    except ValueError:  # an exception without its own constructor
+        parameters = []
+    own_classes = [base for base in getattr(value, "__mro__", ()) if base.__module__.startswith("oneleader")]
+    names = {name for base in own_classes for name in (*vars(base), *inspect.get_annotations(base))}
+    return {
+        "positional": [each.name for each in parameters if each.kind is each.POSITIONAL_OR_KEYWORD],
+        "keywords": [each.name for each in parameters if each.kind is each.KEYWORD_ONLY],
+        "required": [each.name for each in parameters if each.default is each.empty],
+        "attributes": sorted(name for name in names if not name.startswith("_")),
+        "bases": [base.__name__ for base in getattr(value, "__mro__", ()) if issubclass(base, BaseException)],
+    }

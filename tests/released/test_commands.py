@@ -9,7 +9,7 @@ import pytest
 from oneleader.api.comparing import DEFAULT_NODES
 from oneleader.modelcheck.search import checks
 from tests.paths import ROOT
-from tests.released.places import AB86A01, DEBF372C
+from tests.released.places import AB86A01, DEBF372C, RELEASES
 from tests.released.questions import keys_of, schema_keys
 from tests.released.today import answer, commands
 
@@ -18,7 +18,7 @@ def load_recordings(name):
     """Return the entries of a recording of each release as pytest parameters: directory, key and value."""
     return [
         pytest.param(release, key, value, id=f"{release.name} {key}")
-        for release in (AB86A01, DEBF372C)
+        for release in RELEASES
         if (release / name).exists()
         for key, value in json.loads((release / name).read_text(encoding="utf-8")).items()
     ]
@@ -38,6 +38,11 @@ NEW_DEFAULTS = {("compare", "--prove"): None}
 NOW_PRESENT = {("compare", ".sizes[].proof.solver"): "text"}
 """Keys that were null in the recordings and now have a value, which the released schemas allow. `compare` now proves
 by default, so it names the solver."""
+
+
+def get_default(command, spellings, option):
+    default = option.get("otherwise")
+    return API_DEFAULTS.get((command, spellings)) if default is None else default
 
 
 def may_be(before: list[str], now: list[str]) -> bool:
@@ -62,8 +67,8 @@ def test_options_keep_their_types_and_defaults(release, name, command):
         (now,) = [option for today, option in options if set(spellings.split()) <= set(today.split())]
         assert may_be(before["takes"], now["takes"]), spellings
         is_exempt = release == AB86A01 and (name, spellings) in OTHERWISE
-        default = now.get("otherwise") if now.get("otherwise") is not None else API_DEFAULTS.get((name, spellings))
-        assert default == NEW_DEFAULTS.get((name, spellings), before.get("otherwise")) or is_exempt, spellings
+        expected = NEW_DEFAULTS.get((name, spellings), get_default(name, spellings, before))
+        assert get_default(name, spellings, now) == expected or is_exempt, spellings
         assert before["required"] or not now["required"], spellings
 
 

@@ -9,15 +9,22 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, parse_report
 from tests.modelcheck.proof.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C
+from tests.released.places import AB86A01, DEBF372C, V0_2_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 
 RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificate.tar.xz"]
 
 
-@pytest.mark.slow_for("timed")
+@pytest.mark.slow_for("timed", "5a99942a timed")
 @pytest.mark.parametrize(
-    "archive", [*RAFT_CERTIFICATES, DEBF372C / "certificate-timed.tar.xz"], ids=["ab86a01", "debf372c", "timed"]
+    "archive",
+    [
+        *RAFT_CERTIFICATES,
+        DEBF372C / "certificate-timed.tar.xz",
+        V0_2_0 / "certificate.tar.xz",
+        V0_2_0 / "certificate-timed.tar.xz",
+    ],
+    ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed"],
 )
 def test_released_certificate_holds(archive, tmp_path):
     status, result = recheck(unpack(archive, tmp_path))
@@ -74,8 +81,9 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
 
 
 @pytest.mark.parametrize("name", ["eldest", "vote_forgotten", pytest.param("raft", marks=pytest.mark.slow)])
-def test_released_report_holds(name, tmp_path):
-    status, output = check_report(read_report(name), tmp_path)
+@pytest.mark.parametrize("release", [DEBF372C, V0_2_0], ids=lambda release: release.name)
+def test_released_report_holds(release, name, tmp_path):
+    status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output
 
 

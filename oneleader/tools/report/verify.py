@@ -27,7 +27,10 @@ DATA = re.compile(r'<script type="application/json" id="(report|measured)">(.*?)
 CERTIFICATE = re.compile(r'<a download="[^"]*" href="data:application/x-xz;base64,([A-Za-z0-9+/=]*)">')
 ASSET = re.compile(r'(?:(?<=<style>\n)|(?<=<script type="module">\n)).*?(?=</style>|</script>)', re.DOTALL)
 """The content of a style sheet or a script in a page."""
-RELEASED_ASSETS = {"Oneleader 0.1.0": "5bb3293dca64ec3c23000cd67e2c82af8fd5530900452ad796a3a512bffece70"}
+RELEASED_ASSETS = {
+    "Oneleader 0.1.0": "5bb3293dca64ec3c23000cd67e2c82af8fd5530900452ad796a3a512bffece70",
+    "Oneleader 0.2.0 (build e4b88cafa32e)": "eb64f7d147102f8527d8583622ccd383707eb7f80e7f3e4aafcd0b2a44cb6b87",
+}
 """The SHA-256 of the style sheets and the script that each release embeds in its reports."""
 MADE_BY = re.compile(r"Oneleader ([0-9]+(?:\.[0-9]+)*(?:(?:a|b|rc|\.dev)[0-9]+)?)(?: \(build [0-9a-f]{12}\))?")
 SOLVER_VERSION = re.compile(r"\b(z3|cvc5) [0-9]+(?:\.[0-9]+)*")

@@ -1,6 +1,7 @@
-"""Record the fixtures of release debf372c: `PYTHON tests/released/record_debf372c.py CHECKOUT`.
+"""Record the fixtures of a release: `PYTHON tests/released/record.py CHECKOUT DIRECTORY [STEP...]`.
 
-CHECKOUT is a checkout of that commit, and PYTHON is an interpreter in which it is installed with the `dev` extra.
+CHECKOUT is a checkout of the release, and PYTHON is an interpreter in which it is installed with the `dev` extra.
+DIRECTORY holds the inputs, and receives the outputs. The programs of Redis and PostgreSQL must be on the PATH.
 """
 
 import json
@@ -15,25 +16,29 @@ from contextlib import chdir
 from importlib import import_module
 from pathlib import Path
 
-from questions import ANSWERS, keys_of, names_of_metrics, public_names, schema_keys, told
+from questions import ANSWERS, describe_interface, keys_of, names_of_metrics, public_names, schema_keys, told
+from record_stores import record_stores
 from today import answer, commands
 
-from oneleader.spec.identity import identity
-from oneleader.spec.shipped import shipped
+import oneleader
+from oneleader import api
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.identity import spec_names
 from oneleader.spec.typecheck import load
 
-FIXTURES = Path(__file__).resolve().parent / "debf372c"
+PROTOCOLS = ("production", "production_members", "raft")
 FILE_COMMANDS = (
     "check vote_forgotten.elect --trace safety.json",
     "check duty.elect --trace lasso.json",
     "check shift.elect --trace timed.json",
+    "check restless.elect --trace stays.json",
+    "check sluggish.elect --trace bounded-response.json",
     "prove raft.elect --sizes 3,any --out certificate",
     "prove lease.elect --sizes 3,any --out certificate-timed",
     "report raft.elect --out raft-report.html",
     "report vote_forgotten.elect --out vote_forgotten-report.html",
     "report eldest.elect --out eldest-report.html --with refutations",
-    "bundle production.elect --out .",
-    "bundle production_members.elect --out .",
+    "report fifo.elect --out fifo-report.html",
 )
 JSON_COMMANDS = (
     *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
@@ -44,12 +49,13 @@ JSON_COMMANDS = (
     "upgrade raft.elect production.elect --json --within '2 nodes, term <= 1'",
     "refines production_members --json --sizes 2",
     "lease redis --json --ttl 3s",
+    "lease kubernetes --json",
+    "check restless.elect --json",
+    "check sluggish.elect --json",
+    "compare raft.elect --json --zones 1,1,1 --bounds 'term <= 1' --trials 2 --samples 10 --time 100",
 )
-RUNTIME_MODULES = (
-    *("at_work", "config", "coordination.kubernetes", "fencing", "main", "metrics", "node", "process", "replica"),
-    *("simulation.cluster", "simulation.record", "simulation.world", "steps", "threads", "wire"),
-)
-"""The modules that the release's documentation or generated code imports."""
+RUNTIME_MODULES = ("at_work", "config", "fencing", "metrics", "node", "term", "threads")
+"""The modules that the release's documentation names."""
 HTTP_PORTS = {"node1": 7201, "node2": 7202, "node3": 7203}
 
 
@@ -64,8 +70,8 @@ def wait_for_leader(names):
 
 def run_cluster(protocol):
     """Run three nodes through one failover, which leaves state files and traces, and describe their endpoints."""
-    (wheel,) = FIXTURES.glob(f"{protocol}_election-*.whl")
-    directory = FIXTURES / protocol
+    (wheel,) = Path.cwd().glob(f"{protocol}_election-*.whl")
+    directory = Path(protocol)
     for path in directory.glob("node*"):
         path.unlink()
 
@@ -107,44 +113,59 @@ def compress_large_files():
         report.unlink()
 
 
-def list_modules(checkout):
-    """Return the import path of every package and module of the release."""
-    source = checkout / "src"
-    paths = [Path(parent, name) for parent, _, names in os.walk(source, followlinks=True) for name in names]
-    files = [path for path in paths if path.suffix == ".py" and path.stem != "__main__"]
-    modules = {path.with_suffix("") for path in files if path.stem != "__init__"} | {path.parent for path in files}
-    return sorted(".".join(path.relative_to(source).parts) for path in modules)
-
-
 def record_answer(command):
     status, output = answer(command)
     print(status, command)
     return {"status": status, "keys": keys_of(json.loads(output))}
 
 
-def main(checkout):
+def save(name, recording):
+    Path(f"{name}.json").write_text(json.dumps(recording, indent=1) + "\n", encoding="utf-8")
+
+
+def record_files(checkout):
     for command in FILE_COMMANDS:
         print(answer(command)[0], command)
     compress_large_files()
-    script = [sys.executable, "checker_script.py", "vote_forgotten.elect"]
-    recordings = {
-        "served": {protocol: run_cluster(protocol) for protocol in ("production", "production_members")},
-        "commands": commands(),
-        "answers": {command: record_answer(command) for command in JSON_COMMANDS},
-        "schemas": {
-            path.name: schema_keys(json.loads(path.read_text(encoding="utf-8")))
-            for path in sorted(checkout.glob("docs/*.schema.json"))
-        },
-        "identities": {name: identity(load(path)[0]) for name, path in sorted(shipped().items())},
-        "runtime_names": {name: public_names(import_module(f"oneleader.runtime.{name}")) for name in RUNTIME_MODULES},
-        "modules": list_modules(checkout),
-        "checker_script": json.loads(subprocess.check_output(script)),
-    }
-    for name, recording in recordings.items():
-        Path(f"{name}.json").write_text(json.dumps(recording, indent=1) + "\n", encoding="utf-8")
 
+
+def record_nodes(checkout):
+    for protocol in PROTOCOLS:
+        print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
+    save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})
+
+
+def record_answers(checkout):
+    save("answers", {command: record_answer(command) for command in JSON_COMMANDS})
+
+
+def record_names(checkout):
+    schemas = sorted(checkout.glob("docs/*.schema.json"))
+    save("commands", commands())
+    save("schemas", {path.name: schema_keys(json.loads(path.read_text(encoding="utf-8"))) for path in schemas})
+    save("identities", {name: spec_names(load(path)[0])[0] for name, path in sorted(list_builtin_specs().items())})
+    save("runtime_names", {name: public_names(import_module(f"oneleader.runtime.{name}")) for name in RUNTIME_MODULES})
+    exports = {oneleader: oneleader._EXPORTS, api: api.__all__}
+    save(
+        "api",
+        {
+            f"{module.__name__}.{name}": describe_interface(getattr(module, name))
+            for module, names in exports.items()
+            for name in names
+        },
+    )
+
+
+STEPS = {
+    "files": record_files,
+    "nodes": record_nodes,
+    "answers": record_answers,
+    "names": record_names,
+    "stores": record_stores,
+}
 
 if __name__ == "__main__":
     release = Path(sys.argv[1]).resolve()
-    with chdir(FIXTURES):
-        main(release)
+    with chdir(sys.argv[2]):
+        for step in sys.argv[3:] or STEPS:
+            STEPS[step](release)

@@ -1,4 +1,4 @@
-"""The specs, scripts, services, wheels and stored files of release debf372c keep working."""
+"""The specs, scripts, services, wheels and stored files of releases debf372c and 0.2.0 keep working."""
 
 import json
 import os
@@ -15,20 +15,20 @@ from oneleader.spec.identity import spec_names
 from oneleader.spec.typecheck import load
 from tests.cli.nodes import PATIENCE
 from tests.released.nodes import cluster
-from tests.released.places import DEBF372C
-from tests.released.questions import keys_of, names_of_metrics, told
+from tests.released.places import DEBF372C, V0_2_0
+from tests.released.questions import describe_interface, keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
-PROTOCOLS = ["production", "production_members"]
+with_each_release = pytest.mark.parametrize("release", [DEBF372C, V0_2_0], ids=lambda release: release.name)
 
 
-def read_recording(name):
-    return json.loads((DEBF372C / f"{name}.json").read_text(encoding="utf-8"))
+def read_recording(name, release=DEBF372C):
+    return json.loads((release / f"{name}.json").read_text(encoding="utf-8"))
 
 
-def released_package(protocol):
-    (wheel,) = DEBF372C.glob(f"{protocol}_election-*.whl")
+def released_package(protocol, release=DEBF372C):
+    (wheel,) = release.glob(f"{protocol}_election-*.whl")
     return f"{protocol}_election", str(wheel)
 
 
@@ -54,19 +54,30 @@ def current_package(tmp_path_factory):
     return bundle
 
 
-def test_built_in_specs_keep_their_identities():
-    released = read_recording("identities")
+@with_each_release
+def test_built_in_specs_keep_their_identities(release):
+    released = read_recording("identities", release)
     assert {name: spec_names(load(list_builtin_specs()[name])[0])[0] for name in released} == released
 
 
-@pytest.mark.parametrize(
-    ("module", "names"), read_recording("runtime_names").items(), ids=read_recording("runtime_names")
-)
-def test_documented_runtime_module_keeps_its_public_names(module, names):
-    imported = import_module(f"oneleader.runtime.{module}")
-    for name in names:
-        *owners, attribute = name.split(".")
-        assert hasattr(reduce(getattr, owners, imported), attribute), name
+@with_each_release
+def test_documented_runtime_modules_keep_their_public_names(release):
+    for module, names in read_recording("runtime_names", release).items():
+        imported = import_module(f"oneleader.runtime.{module}")
+        for name in names:
+            *owners, attribute = name.split(".")
+            assert hasattr(reduce(getattr, owners, imported), attribute), f"{module}.{name}"
+
+
+@pytest.mark.parametrize("path", read_recording("api", V0_2_0))
+def test_documented_name_keeps_its_interface(path):
+    module, _, name = path.rpartition(".")
+    before, now = read_recording("api", V0_2_0)[path], describe_interface(getattr(import_module(module), name))
+    assert now["positional"][: len(before["positional"])] == before["positional"]
+    assert set(before["keywords"]) <= {*now["keywords"], *now["positional"]}
+    assert set(now["required"]) <= set(before["required"])
+    assert set(before["attributes"]) <= set(now["attributes"])
+    assert set(before["bases"]) <= set(now["bases"])
 
 
 def test_script_that_calls_the_checker_still_runs():
@@ -75,9 +86,16 @@ def test_script_that_calls_the_checker_still_runs():
     assert json.loads(output) == read_recording("checker_script")
 
 
+@with_each_release
 @pytest.mark.parametrize(("spec", "trace"), [("vote_forgotten", "safety"), ("duty", "lasso"), ("shift", "timed")])
-def test_saved_counterexample_replays(spec, trace):
-    assert answer("replay", str(DEBF372C / f"{spec}.elect"), str(DEBF372C / f"{trace}.json"))[0] == 0
+def test_saved_counterexample_replays(spec, trace, release):
+    assert answer("replay", str(release / f"{spec}.elect"), str(release / f"{trace}.json"))[0] == 0
+
+
+@pytest.mark.parametrize(("spec", "trace", "version"), [("restless", "stays", 2), ("sluggish", "bounded-response", 3)])
+def test_saved_counterexample_in_a_later_format_replays(spec, trace, version):
+    assert read_recording(trace, V0_2_0)["version"] == version
+    assert answer("replay", str(V0_2_0 / f"{spec}.elect"), str(V0_2_0 / f"{trace}.json"))[0] == 0
 
 
 @pytest.mark.parametrize("runtime", ["released", "current"])
@@ -95,16 +113,23 @@ def test_service_runs_on_the_documented_api(runtime, current_package, tmp_path):
     assert observed["simulated_leaders"] == 1
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_cluster_upgrades_node_by_node_from_released_state(protocol, current_package, tmp_path):
-    for path in (DEBF372C / protocol).glob("node*"):
+@pytest.mark.parametrize(
+    ("release", "protocol"),
+    [
+        pytest.param(release, protocol, id=f"{release.name} {protocol}")
+        for release in (DEBF372C, V0_2_0)
+        for protocol in read_recording("served", release)
+    ],
+)
+def test_cluster_upgrades_node_by_node_from_released_state(release, protocol, current_package, tmp_path):
+    for path in (release / protocol).glob("node*"):
         shutil.copy(path, tmp_path)
     traces = sorted(tmp_path.glob("*.trace"))
     token = find_highest_token(traces)
     assert token >= 2
-    expected = read_recording("served")[protocol]
-    old, new = released_package(protocol), current_package(protocol)
-    with cluster(tmp_path, [new, old, old], DEBF372C / protocol / "cluster.toml") as nodes:
+    expected = read_recording("served", release)[protocol]
+    old, new = released_package(protocol, release), current_package(protocol)
+    with cluster(tmp_path, [new, old, old], release / protocol / "cluster.toml") as nodes:
         leader = nodes.leader(above=token)
         for name in ("node2", "node3"):
             assert nodes.stop(name) == 0

@@ -1,0 +1,72 @@
+"""Record a release's client of `Lock` and `Once`, and what it stores. `record.py` calls this module."""
+
+import json
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from pathlib import Path
+
+from bench.servers import RedisServer
+from tests.support.postgresql import run_postgresql
+
+NAME = "released/it's 100% é"
+COMMANDS = ("acquire 60", "leave") * 3 + ("claim 1 at-most-once", "leave", "claim 2 at-least-once", "leave")
+CLIENT_SOURCES = ("oneleader/__init__.py", "oneleader/moved_modules.py", "oneleader/locks", "runtime", "generated")
+
+
+def archive_client(checkout):
+    """Archive the part of the package that `Lock`, `Once` and `Election` import, laid out as in a wheel."""
+    with tarfile.open("client.tar.xz", "w:xz") as archive:
+        for source in CLIENT_SOURCES:
+            target = f"oneleader/{source.removeprefix('oneleader/')}"
+            archive.add(checkout / source, target, filter=lambda entry: None if "__pycache__" in entry.name else entry)
+
+
+def use_store(url):
+    """Take the lock and run two slots of the job, and return the last token of each."""
+    command = [sys.executable, "lock_client.py", url, NAME]
+    answers = subprocess.check_output(command, input="\n".join(COMMANDS), text=True).splitlines()
+    return {"name": NAME, "lock_token": json.loads(answers[4]), "job_token": json.loads(answers[8])}
+
+
+def record_directory():
+    directory = Path("stores/file").resolve()
+    shutil.rmtree(directory, ignore_errors=True)
+    recording = use_store(directory.as_uri())
+    files = {str(path.relative_to(directory)): path.read_text(encoding="utf-8") for path in directory.glob("*/*")}
+    shutil.rmtree(directory.parent)
+    return {**recording, "files": files}
+
+
+def record_redis():
+    def ask(*words):
+        return json.loads(subprocess.check_output(["redis-cli", "-p", str(server.port), "-3", "--json", *words]))
+
+    def make_restore_command(key):
+        if ask("TYPE", key) == "hash":
+            return ["HSET", key, *(word for pair in ask("HGETALL", key).items() for word in pair)]
+        return ["SET", key, ask("GET", key)]
+
+    with tempfile.TemporaryDirectory() as directory:
+        server = RedisServer(Path(directory))
+        try:
+            server.start()
+            recording = use_store(f"redis://127.0.0.1:{server.port}/0")
+            return {**recording, "commands": [make_restore_command(key) for key in sorted(ask("KEYS", "*"))]}
+        finally:
+            server.kill()
+
+
+def record_postgresql():
+    with run_postgresql() as server:
+        recording = use_store(server.url)
+        dump = subprocess.check_output(["pg_dump", "--inserts", "--no-owner", server.url], text=True)
+    return {**recording, "sql": [line for line in dump.splitlines() if line and not line.startswith(("--", "\\"))]}
+
+
+def record_stores(checkout):
+    archive_client(checkout)
+    stores = {"file": record_directory(), "redis": record_redis(), "postgresql": record_postgresql()}
+    Path("stores.json").write_text(json.dumps(stores, indent=1) + "\n", encoding="utf-8")

@@ -1,0 +1,126 @@
+"""Replicas are upgraded one at a time, so `Lock` and `Once` must share their stores with the clients of 0.2.0."""
+
+import contextlib
+import json
+import os
+import secrets
+import subprocess
+import sys
+import tarfile
+from types import SimpleNamespace
+
+import psycopg
+import pytest
+
+from bench.servers import RedisServer
+from oneleader import __version__
+from tests.paths import PYTHONPATH
+from tests.released.places import V0_2_0
+from tests.runtime.coordination.servers import started
+from tests.support.postgresql import run_postgresql
+
+RECORDINGS = json.loads((V0_2_0 / "stores.json").read_text(encoding="utf-8"))
+STORES = [
+    "file",
+    pytest.param("redis", marks=pytest.mark.external("redis")),
+    pytest.param("postgresql", marks=pytest.mark.external("postgresql")),
+]
+
+
+@pytest.fixture(scope="module")
+def released_client_path(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("client")
+    with tarfile.open(V0_2_0 / "client.tar.xz") as archive:
+        archive.extractall(directory, filter="data")
+    return str(directory)
+
+
+@pytest.fixture(params=STORES)
+def store(request, tmp_path):
+    """Yield an empty store: its URL, the release's recording, and a function that loads the recorded data."""
+    recording = RECORDINGS[request.param]
+
+    def restore_files():
+        for name, text in recording["files"].items():
+            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).write_text(text, encoding="utf-8")
+
+    def restore_keys():
+        for command in recording["commands"]:
+            subprocess.run(["redis-cli", "-e", "-p", str(server.port), *command], check=True)
+
+    def restore_tables():
+        with psycopg.connect(server.url) as connection:
+            connection.execute("\n".join(recording["sql"]))
+
+    if request.param == "file":
+        yield SimpleNamespace(url=tmp_path.as_uri(), recording=recording, restore=restore_files)
+    elif request.param == "redis":
+        with contextlib.contextmanager(started)(RedisServer, tmp_path) as server:
+            yield SimpleNamespace(url=f"redis://127.0.0.1:{server.port}/0", recording=recording, restore=restore_keys)
+    else:
+        with run_postgresql() as server:
+            yield SimpleNamespace(url=server.url, recording=recording, restore=restore_tables)
+
+
+@pytest.fixture
+def start_client(store, released_client_path):
+    """Yield a function that starts a client of a version, and returns a function that sends it a command."""
+
+    def start(version, name):
+        environment = {**os.environ, "PYTHONPATH": PYTHONPATH if version == __version__ else released_client_path}
+        command = [sys.executable, str(V0_2_0 / "lock_client.py"), store.url, name]
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
+        processes.enter_context(process)
+        processes.callback(process.kill)
+
+        def send(line):
+            print(line, file=process.stdin, flush=True)
+            return json.loads(process.stdout.readline())
+
+        assert send("version") == version
+        return send
+
+    with contextlib.ExitStack() as processes:
+        yield start
+
+
+@pytest.fixture(params=[("0.2.0", __version__), (__version__, "0.2.0")], ids=["released first", "current first"])
+def turns(request, start_client):
+    """Return two clients as pairs of a holder and a rival. The first holder creates the store's files or tables."""
+    name = f"../it's 100% a+b&é/{secrets.token_hex(4)}"
+    first, second = (start_client(version, name) for version in request.param)
+    return [(first, second), (second, first)] * 2
+
+
+def test_lock_excludes_the_other_version_and_tokens_rise(turns):
+    tokens = []
+    for holder, rival in turns:
+        tokens.append(holder("acquire 60"))
+        assert rival("acquire 0") is None
+        holder("leave")
+    assert None not in tokens
+    assert tokens == sorted(set(tokens))
+
+
+def test_job_runs_in_one_version_only_and_tokens_rise(turns, store):
+    guarantees = ["at-most-once", "at-least-once", *(["exactly-once"] if store.url.startswith("postgresql") else [])]
+    slots = [(guarantee, *turn) for guarantee in guarantees for turn in turns[:2]]
+    tokens = []
+    for hour, (guarantee, runner, rival) in enumerate(slots):
+        tokens.append(runner(f"claim {hour} {guarantee}"))
+        assert rival(f"claim {hour} at-most-once") is None  # the other guarantees would wait for the runner
+        runner("leave")
+        assert rival(f"claim {hour} {guarantee}") is None
+        rival("leave")
+    assert None not in tokens
+    assert tokens == sorted(set(tokens))
+
+
+def test_stored_data_keeps_its_tokens_and_completed_slots(store, start_client):
+    store.restore()
+    client = start_client(__version__, store.recording["name"])
+    assert client("acquire 60") > store.recording["lock_token"]
+    assert client("claim 1 at-most-once") is None
+    assert client("claim 2 at-least-once") is None
+    assert client("claim 3 at-most-once") > store.recording["job_token"]
