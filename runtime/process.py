@@ -51,12 +51,25 @@ class Confirmation:
     """Tests whether a set of processes of the leader's type, including the leader, is a quorum."""
     own_quorum: Callable[[Everyone, frozenset[int], Any], bool] | None = None
     """Like `is_quorum`, for quorums that depend on the state of the process that asks."""
+    unmet: str = ""
+    """The lease layer's obligation that was not proved for the spec, if there is one."""
 
     def holds(self, everyone: Everyone, some: frozenset[int], state: object) -> bool:
         """Return whether the processes in `some` are a quorum for a process in `state`."""
         if self.own_quorum is not None:
             return self.own_quorum(everyone, some, state)
         return self.is_quorum is not None and self.is_quorum(everyone, some)
+
+
+@dataclass(frozen=True)
+class Rejoining:
+    """The durable variables of a spec whose nodes can rejoin after a lost disk.
+
+    A node rejoins with the highest term that its peers report, and with a vote for itself, so that it abstains.
+    """
+
+    term: str
+    vote: str
 
 
 Accepted = tuple[type[bool] | range | frozenset[str] | str | None, ...]
@@ -164,6 +177,8 @@ class Process(Generic[StateT, MessageT]):
     predecessor: Predecessor | None = None
     given: Mapping[str, Given] = field(default_factory=dict)
     """The variables that are configured constants. `initial` leaves placeholders in them for `bind_given`."""
+    rejoining: Rejoining | None = None
+    """How a node rebuilds its durable state. None if the spec does not meet the assumptions of rejoining."""
 
     @property
     def spec(self) -> tuple[str, ...]:

@@ -1,0 +1,5 @@
+"""The lease layer, which lets at most one node act as the leader at a time.
+
+The spec elects a leader, and this layer decides when that leader may act. `machine` holds the rules, which are proved
+for any number of nodes, and `layer` applies them to a running process.
+"""
