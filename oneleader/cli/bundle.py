@@ -9,7 +9,7 @@ from oneleader.cli.console import exit_on_error, fail, read, write_bytes
 from oneleader.cli.deployment import plan_deployment, write_new
 from oneleader.cli.generate import emit, print_package_summary
 from oneleader.cli.options.nodes import BundleOptions
-from oneleader.cli.preflight import print_warnings
+from oneleader.cli.preflight import list_warnings, print_warnings
 from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.names import is_reserved
 from oneleader.codegen.python.wheel import NAME, VERSION, Wheel, build_wheel, wheel_name, wheel_version
@@ -28,7 +28,7 @@ def run(request: BundleOptions) -> None:
     deployment = (
         plan_deployment(request.with_deployment, protocol, wheel) if request.with_deployment is not None else {}
     )
-    print_warnings(protocol, request.spec)
+    warnings = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
     predecessor = verify_upgrade(request, protocol)
     follows = None if predecessor is None else predecessor.follows
     generated = emit(protocol, wheel.package, follows=follows)
@@ -40,13 +40,14 @@ def run(request: BundleOptions) -> None:
     write_bytes(path, build_wheel(wheel, protocol, generated.files))
     write_new(deployment)
     if not request.quiet:
-        print_package_summary(path, protocol, generated)
+        print_package_summary(path, request.spec, protocol, generated)
         print_upgrade_advice(predecessor)
         if follows is not None and not request.name and (old_name := wheel_name(follows[0].old)) != wheel.name:
             print(
                 f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
+    print_warnings(warnings)
 
 
 def _validate_wheel(wheel: Wheel) -> None:

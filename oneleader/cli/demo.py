@@ -13,7 +13,7 @@ from click.exceptions import Exit
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.generate import emit, reject_given_constants
 from oneleader.cli.options.nodes import DemoOptions
-from oneleader.cli.preflight import print_warnings
+from oneleader.cli.preflight import list_warnings, print_warnings
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
@@ -45,7 +45,7 @@ def run(request: DemoOptions) -> None:
     except ScriptError as error:
         fail(f"--script: {error}")
     reject_given_constants(protocol, "demo")
-    print_warnings(protocol, request.spec or DEFAULT)
+    print_warnings(list_warnings(protocol, request.spec or DEFAULT))
     changes = bool(find_founder_variables(protocol))
     files = emit(protocol, PACKAGE).files
     with (

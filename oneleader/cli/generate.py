@@ -10,7 +10,7 @@ from oneleader.cli import generate_tests
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.deployment import plan_deployment, write_new
 from oneleader.cli.options.nodes import GenerateOptions
-from oneleader.cli.preflight import print_warnings
+from oneleader.cli.preflight import list_warnings, print_warnings
 from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.module import find_given_constant
 from oneleader.codegen.python.package import Follows
@@ -37,7 +37,7 @@ def run(request: GenerateOptions) -> None:
     plan = None
     if request.with_tests is not None:
         plan = generate_tests.plan_tests(request.with_tests, request.out, protocol, request.runtime_from)
-    print_warnings(protocol, request.spec)
+    warnings = list_warnings(protocol, request.spec, refuse_unsafe=request.refuse_unsafe)
     predecessor = verify_upgrade(request, protocol)
     follows = None if predecessor is None else predecessor.follows
     generated = emit(protocol, name, request.runtime_from, follows)
@@ -47,10 +47,11 @@ def run(request: GenerateOptions) -> None:
     write_new(deployment)
     generate_tests.replace_all(tests)
     if not request.quiet:
-        print_package_summary(request.out, protocol, generated)
+        print_package_summary(request.out, request.spec, protocol, generated)
         print_upgrade_advice(predecessor)
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
+    print_warnings(warnings)
 
 
 def emit(
@@ -68,8 +69,8 @@ def reject_given_constants(protocol: Protocol, command: str) -> None:
         fail(f"{where}: `{command}` does not support `given` constants; replace `{constant.name}` with a fixed value")
 
 
-def print_package_summary(where: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
+def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: GeneratedPackage) -> None:
     """Print where the package was written and what was proved about it."""
     kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
-    print(f"{where}: generated from {protocol.name}{kinds}")
+    print(f"{where}: generated from {spec}{kinds}")
     print(f"  {emitted.shown}")

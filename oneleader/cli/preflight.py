@@ -3,54 +3,76 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from click.exceptions import Exit
+
+from oneleader.cli.console import fail
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options, describe_sizes, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Protocol
+from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
 
+EXIT_VIOLATED = 1
 SECONDS = 5.0
-"""The time limit for model checking the smallest size of the spec's first check."""
+"""The time limit for model checking each size."""
 
 HEARTBEATS = 'add heartbeats and confirm leadership by their replies (see "Heartbeats" in docs/reference/language.md)'
 LEASE = "use `until` to end leadership when the lease expires (see docs/explanation/leases.md)"
 
 
-def print_warnings(protocol: Protocol, spec: Path | str) -> None:
-    """Print the warnings about a spec. They do not stop generation, because a user may want to run a broken spec."""
-    for warning in iter_warnings(protocol, spec):
+def print_warnings(warnings: Iterable[str]) -> None:
+    """Print warnings after everything that was printed so far."""
+    sys.stdout.flush()
+    for warning in warnings:
         print(f"oneleader: warning: {warning}", file=sys.stderr)
 
 
-def iter_warnings(protocol: Protocol, spec: Path | str) -> Iterator[str]:
-    """Yield warnings about a protocol. `spec` is the argument that named it on the command line."""
-    if (violation := _find_quick_violation(protocol)) is not None:
-        yield f"{protocol.name} is violated ({violation}); run `oneleader check {spec}` for details"
+def list_warnings(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool = False) -> list[str]:
+    """Return the warnings about a protocol, with a safety violation last.
+
+    `spec` is the argument that named it on the command line. A violation does not stop generation by default, because a
+    user may want to run a broken spec. With `refuse_unsafe`, all checks run, and a violation ends the command.
+    """
+    warnings = list(_warn_about_leadership(protocol, spec))
+    checks = protocol.checks if refuse_unsafe else tuple(map(_shrink_check, protocol.checks[:1]))
+    if refuse_unsafe and not checks:
+        fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
+    violation = next(filter(None, (_find_violation(protocol, check) for check in checks)), None)
+    if violation is None:
+        return warnings
+    problem = f"{spec} is violated ({violation}); run `oneleader check {spec}` for details"
+    if refuse_unsafe:
+        print(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
+        raise Exit(EXIT_VIOLATED)
+    return [*warnings, problem]
+
+
+def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:
     leader = protocol.leader
     if leader is not None and leader.confirmed_by is None and leader.until is None:
         yield (
-            f"a partitioned leader of {protocol.name} may keep acting as leader, because the `leader` "
+            f"a partitioned leader of {spec} may keep acting as leader, because the `leader` "
             "declaration has neither `confirmed by` nor `until`; "
             f"{LEASE if len(protocol.kinds) > 1 else HEARTBEATS}"
         )
 
 
-def _find_quick_violation(protocol: Protocol) -> str | None:
-    """Describe a safety violation at the smallest size of the first check, or return None if none is found in time."""
-    if not protocol.checks:
-        return None
-    first = protocol.checks[0]
-    row = first.rows[0]
+def _shrink_check(check: Check) -> Check:
+    row = check.rows[0]
+    return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
+
+
+def _find_violation(protocol: Protocol, check: Check) -> str | None:
+    """Describe a safety violation in a check, or return None if none is found in time."""
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
-    smallest = replace(first, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
     try:
-        verdict = run_check(replace(protocol, properties=properties), smallest, Options(limits=Limits(seconds=SECONDS)))
+        verdict = run_check(replace(protocol, properties=properties), check, Options(limits=Limits(seconds=SECONDS)))
     except (SpecError, EngineUnavailableError):
         return None
     if any(exploration.is_interrupted for exploration in verdict.explorations):

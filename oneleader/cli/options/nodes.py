@@ -32,6 +32,13 @@ from oneleader.cli.options.shared import (
 PRODUCTION = Path("production")
 ToDeploy = Annotated[Path, spec_argument("A spec file, or the name of a built-in spec.", "production")]
 """The built-in spec that is deployed by default."""
+RefuseUnsafe = Annotated[
+    bool,
+    Option(
+        "Run all of the spec's checks for up to 5 seconds each. If one finds a safety violation, write nothing and "
+        "exit with status 1."
+    ),
+]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -39,6 +46,8 @@ class GenerateOptions:
     """Generate a Python package that runs the election.
 
     Each generated step is proved equivalent to the spec before anything is written. The package needs only msgspec.
+    If a brief check shows that the spec itself is unsafe, the output ends with a warning, and the exit status is
+    still 0 unless you pass --refuse-unsafe.
 
     Examples:
       oneleader generate --out elector
@@ -61,6 +70,7 @@ class GenerateOptions:
             shown="a copy inside the package",
         ),
     ] = None
+    refuse_unsafe: RefuseUnsafe = False
     upgrades: Upgrades = None
     begin: Begin = ()
     within: UpgradedWithin = None
@@ -95,6 +105,7 @@ class BundleOptions:
             shown="Oneleader's version with hashes of the code and the spec",
         ),
     ] = None
+    refuse_unsafe: RefuseUnsafe = False
     upgrades: Upgrades = None
     begin: Begin = ()
     within: UpgradedWithin = None

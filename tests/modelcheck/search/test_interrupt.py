@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.cli.preflight import iter_warnings
+from oneleader.cli.preflight import list_warnings
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
@@ -43,7 +43,7 @@ def test_ctrl_c_before_search_gives_unknown(pressed_before_each_search: None) ->
 
 def test_ctrl_c_in_preflight_check_propagates(pressed_before_each_search: None) -> None:
     with pytest.raises(KeyboardInterrupt):
-        list(iter_warnings(load(list_builtin_specs()["raft"])[0], "raft"))
+        list_warnings(load(list_builtin_specs()["raft"])[0], "raft")
 
 
 def test_ctrl_c_in_split_brain_search_propagates(pressed_before_each_search: None) -> None:
