@@ -19,8 +19,15 @@ from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDec
 from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import MAX_SIZE, describe_sizes, find_singleton_kinds, resolve_assumptions
+from oneleader.modelcheck.proof.scope import (
+    MAX_SIZE,
+    describe_sizes,
+    expand_size,
+    find_singleton_kinds,
+    resolve_assumptions,
+)
 from oneleader.modelcheck.proof.size_problem import NOT_COVERED
+from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
@@ -80,6 +87,8 @@ class ProofFailure:
     violated: tuple[str, ...] = ()
     gap: InvariantGap | None = None
     suggestion: Suggestion | None = None
+    sizes: tuple[int, ...] = ()
+    """The number of processes of each type with which a check found the violation."""
 
 
 def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
@@ -113,7 +122,7 @@ def _find_violation(
     """Try the spec's checks, then larger checks, then bounded model checking."""
     notify("the proof is incomplete; running the spec's checks to look for a violation")
     return (
-        explore_checks(proof, seconds)
+        explore_requested_sizes(proof, requested_sizes, seconds)
         or explore_larger_checks(proof, requested_sizes, seconds, notify)
         or _run_bounded_search(proof, notify)
     )
@@ -127,7 +136,8 @@ def explore_larger_checks(
     if not larger:
         return None
     notify("running the spec's checks with one more process")
-    return explore_checks(proof, seconds / len(larger), larger)  # Together they take no longer than one original check.
+    # Together they take no longer than one original check.
+    return explore_requested_sizes(proof, asked, seconds / len(larger), larger)
 
 
 def list_larger_checks(protocol: Protocol, asked: Sequence[int | None]) -> list[Check]:
@@ -168,6 +178,42 @@ def warn_about_dead_code(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
     return heading, *(f"  line {line} never runs: {label}" for label, line in dead_code)
 
 
+def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
+    """Return a warning about the first violation in checks whose sizes were not requested."""
+    reason = next((verdict.reason for verdict in verdicts if _is_refuted(verdict)), None)
+    return () if reason is None else (f"with a cluster size that was not requested, {format_violation(reason)}",)
+
+
+def _is_refuted(verdict: Verdict) -> bool:
+    return any(exploration.answer is Answer.VIOLATED for exploration in verdict.explorations)
+
+
+def explore_requested_sizes(
+    proof: Proof,
+    requested: Sequence[int | None],
+    seconds: float,
+    checks: Sequence[Check] | None = None,
+    seen: Callable[[Verdict], None] = lambda _: None,
+) -> ProofFailure | None:
+    """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
+
+    A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
+    """
+    if None in requested:
+        return explore_checks(proof, seconds, checks, seen)
+    sizes = tuple(
+        tuple(n or 0 for n in expand_size(proof.original, size)) for size in sorted(n or 0 for n in requested)
+    )
+    for check in proof.original.checks if checks is None else checks:
+        violation = explore_checks(proof, seconds, [check], seen)
+        if violation is not None and violation.sizes not in sizes:
+            resized = replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=sizes) for row in check.rows)))
+            violation = explore_checks(proof, seconds, [resized])
+        if violation is not None:
+            return violation
+    return None
+
+
 def explore_checks(
     proof: Proof,
     seconds: float,
@@ -206,7 +252,7 @@ def explore_checks(
                 raise KeyboardInterrupt  # An interrupted search returns a partial result instead of raising.
             if exploration.answer is Answer.VIOLATED:
                 violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)
-                return ProofFailure(exploration.trace, verdict.reason, True, violated)
+                return ProofFailure(exploration.trace, verdict.reason, True, violated, sizes=exploration.model.sizes)
     return None
 
 

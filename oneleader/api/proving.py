@@ -186,6 +186,8 @@ def prove(
     proof = replace(proof, original=protocol, beside=tuple(replace(part, original=protocol) for part in proof.beside))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings = counterexamples.warn_about_dead_code(explored) if is_any_proved else ()
+    if wrong is None or not wrong.is_real:
+        warnings += counterexamples.warn_about_other_sizes(explored)
     result = ProofResult(proof, wrong, time.monotonic() - began, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
@@ -221,8 +223,8 @@ def _prove_or_refute(
     def explore(spec: Protocol, checks: Sequence[Check]) -> ProofFailure | None:
         seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, wanted.search_seconds)
         with suppress(DeadlineExceededError), enforce_deadline(deadline_after(wanted.search_seconds / 2)):
-            return counterexamples.explore_checks(
-                make_unattempted_proof(spec, wanted), seconds, checks, explored.append
+            return counterexamples.explore_requested_sizes(
+                make_unattempted_proof(spec, wanted), wanted.sizes, seconds, checks, explored.append
             )
         return None
 

@@ -187,3 +187,17 @@ def test_invariant_search_timeout_is_reported() -> None:
     done = run("prove", RAFT, "--sizes", "3", "--search-time", "0.001", "--quiet", "--fresh")
     assert done.returncode == 3
     assert "ran out of time. Allow more with --search-time" in done.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("sizes", "status"), [("3", 0), ("3,4", 1)])
+def test_violation_counts_only_with_a_requested_size(sizes, status):
+    result = run("prove", "half_is_enough", "--sizes", sizes, "--quiet")
+    assert result.returncode == status
+    assert "with 4 nodes" in " ".join(result.stdout.split())
+
+
+def test_violation_with_another_size_is_looked_for_with_the_requested_one():
+    result = run("prove", "vote_forgotten", "--sizes", "4", "--quiet")
+    assert result.returncode == 1
+    assert result.stdout.endswith("with 4 nodes)\n")

@@ -27,7 +27,8 @@ class ProveOptions:
 
     The command infers an inductive invariant, so the proof has no bound on terms, steps or messages. It then tries to
     prove recovery: from every reachable state, a quorum can elect a leader, and the goal of each `recovers` property
-    can be reached. The exit status depends only on safety: 0 proved, 1 violated, 2 bad input, 3 unknown.
+    can be reached. Exit status: 0 safety is proved, 1 a property of any kind is violated with one of the requested
+    sizes, 2 bad input, 3 unknown. A recovery goal that is neither proved nor violated does not affect it.
 
     Examples:
       oneleader prove raft --out certificate
