@@ -8,7 +8,7 @@ from functools import partial
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.networks import holds_on_any_network
+from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
@@ -116,7 +116,8 @@ def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]
     if wrong is not None and wrong.is_real and wrong.trace is not None:  # its property may be stated with fewer faults
         faults, clocks = wrong.trace.model.faults, wrong.trace.model.protocol.clocks
     own = proof.original.network
-    includes_own = f", which includes the spec's network ({describe_network(own)})" * _includes_own_network(proof)
+    is_worse = includes_own_network(proof.original, proof.assumptions)
+    includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
     yield f"network: {describe_network(proof.network)}{includes_own}"
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
     common = time_to_json(clocks, faults)
@@ -124,16 +125,6 @@ def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]
     for part in () if wrong is not None and wrong.is_real else proof.beside:
         timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
         yield from (line + _describe_restriction(part) for line in timing if line not in common)
-
-
-def _includes_own_network(proof: Proof) -> bool:
-    """Return whether the proof assumes a worse network than the spec's, and therefore holds for the spec's too."""
-    own = proof.original.network
-    faults = ("loss", "duplication", "reordering")
-    is_worse = proof.network.is_growing_set or all(
-        getattr(proof.network, fault) >= getattr(own, fault) for fault in faults
-    )
-    return own != proof.network and is_worse and holds_on_any_network(proof.original, proof.assumptions)
 
 
 def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:

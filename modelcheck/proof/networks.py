@@ -35,3 +35,11 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(protocol.properties))
     groups = group_by_excluded_faults(protocol, assumptions.faults)
     return not mentions_messages and not protocol.timed and not any(groups) and not assumptions.without
+
+
+def includes_own_network(protocol: Protocol, assumptions: Assumptions) -> bool:
+    """Return whether a proof assumes a worse network than the spec's, and therefore holds for the spec's too."""
+    own, assumed = protocol.network, assumptions.network
+    faults = ("loss", "duplication", "reordering")
+    is_worse = assumed.is_growing_set or all(getattr(assumed, fault) >= getattr(own, fault) for fault in faults)
+    return own != assumed and is_worse and holds_on_any_network(protocol, assumptions)

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from click.exceptions import Exit
 
@@ -27,18 +26,17 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.tools.report.build import CHECKS, REFUTATIONS, report_of
 from oneleader.tools.report.certificates import build_certificate
-from oneleader.tools.report.collect import Certify, ReportInputs, collect_inputs
+from oneleader.tools.report.collect import Certify, collect_inputs
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
-from oneleader.tools.report.model import ClaimStatus, Report, ReportV1, StepDuration
+from oneleader.tools.report.model import ClaimStatus, Report, StepDuration
 from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.pdf import PdfError, find_browser, render_pdf
+from oneleader.tools.report.wording import load_wording
 
 HTML, MARKDOWN, PDF = FORMATS
 STATUS = {ClaimStatus.PROVED: 0, ClaimStatus.CHECKED: 0, ClaimStatus.REFUTED: 1, ClaimStatus.UNKNOWN: 3}
 EXIT_UNKNOWN = 3
-
-AnyReport = TypeVar("AnyReport", bound=ReportV1)
 
 
 def run(request: ReportOptions) -> None:
@@ -63,15 +61,13 @@ def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptio
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
     with progress_line(request.progress) as show_progress:
         certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
-        report, certificate, measured = build_report(
-            protocol, requested_parts, certify, request.jobs, show_progress, report_of
-        )
+        report, certificate, measured = build_report(protocol, requested_parts, certify, request.jobs, show_progress)
         show_progress(f"writing {out}")
         content = _render(form, report, certificate, measured)
     write_bytes(out, content)
     if out.is_file():
         with handle_output_errors():
-            print(report.claims[0].text)
+            print(load_wording().format(report.claims[0].text))
             print(f"  saved the report to {out}")
     raise Exit(STATUS[report.standing])
 
@@ -82,10 +78,10 @@ def build_report(
     certify: Certify,
     jobs: int | None,
     notify: Callable[[str], None],
-    build: Callable[[ReportInputs, frozenset[str], Mapping[str, str], str], AnyReport],
+    version: str = __version__,
     generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
-) -> tuple[AnyReport, bytes, tuple[StepDuration, ...]]:
-    """Return a report in the format that `build` writes, its certificate if any, and its timings. Exit on failure."""
+) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
+    """Return a report, its certificate if any, and its timings. Exit on failure."""
     threads = (os.cpu_count() or 1) if jobs is None else jobs
     if threads < 1:
         fail("--jobs: expected 1 or more")
@@ -108,7 +104,7 @@ def build_report(
             print(f"oneleader: {error}", file=sys.stderr)
             raise Exit(EXIT_UNKNOWN) from None
     certificate = b"" if evidence.certified is None else evidence.certified.content
-    return build(evidence, parts, impossible, __version__), certificate, evidence.measured
+    return report_of(evidence, parts, impossible, version), certificate, evidence.measured
 
 
 def _strip_source_directory(protocol: Protocol, spec: Path) -> Protocol:

@@ -9,6 +9,7 @@ from typing import NoReturn
 
 from click.exceptions import Exit
 
+from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read
 from oneleader.cli.options.reporting import ReportOptions
@@ -23,10 +24,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.text_file import read_text
 from oneleader.spec.typecheck import check
 from oneleader.tools.report.archive import InvalidArchiveError
-from oneleader.tools.report.build import report_of
 from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
-from oneleader.tools.report.legacy_v1 import build as legacy_build
-from oneleader.tools.report.model import Report
 from oneleader.tools.report.verify import InvalidReportError, ReceivedReport, compare_reports, parse_report
 
 WRONG, OPEN = 1, 3
@@ -57,14 +55,13 @@ def check_report(request: ReportOptions) -> NoReturn:
             if rechecked is not None and rechecked.certified is None:
                 _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
             certified = None if rechecked is None else rechecked.certified
-            is_current = isinstance(received.report, Report)
-            build = report_of if is_current else legacy_build.report_of
-            generate = try_generate_node if is_current else try_generate_node_for_format_1
+            generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
+            version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
             parts = frozenset(received.report.asked)
             report, _, _ = build_report(
-                protocol, parts, lambda *_: certified, request.jobs, show_progress, build, generate
+                protocol, parts, lambda *_: certified, request.jobs, show_progress, version, generate
             )
-        differences = compare_reports(received, report)
+        differences = compare_reports(received, report, protocol)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
         _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)
 
@@ -115,7 +112,7 @@ def _report_and_exit(
             print(f"{name}: the report is not confirmed")
         else:
             print(f"{name}: the report holds{', except for details that were not verified' if unverified else ''}")
-            print(f"  {received.report.claims[0].text}")
+            print(f"  {received.wording.format(received.report.claims[0].text)}")
         if rechecked is not None and rechecked.certified is not None:
             counted = rechecked.found.counted
             proved = (

@@ -87,6 +87,12 @@ def test_released_report_holds(release, name, tmp_path):
     assert status == 0, output
 
 
+@pytest.mark.slow
+def test_report_with_a_proof_for_a_worse_network_holds(tmp_path):
+    status, output = check_report(read_report("fifo", V0_2_0), tmp_path)
+    assert status == 0, output
+
+
 @pytest.mark.parametrize(
     ("old", "new"),
     [("<body>", "<body><p>Proved.</p>"), ("</style>", ".claim { display: none }</style>"), ("7 steps", "70 steps")],

@@ -11,147 +11,132 @@ from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.time_assumptions import describe_timing
 from oneleader.tools.report.evidence import Evidence
-from oneleader.tools.report.model import Fact
-from oneleader.tools.report.phrases import join_words, name_token
+from oneleader.tools.report.model import Fact, Statement, state
+from oneleader.tools.report.phrases import NETWORK_FAULTS, is_token_a_term, quote_names
 
 
 def define_terms(protocol: Protocol) -> tuple[Fact, ...]:
     """Return the definitions that a reader needs for the claims."""
-    term = "A numbered election round, also called an epoch or a ballot. Each new election uses a higher number."
-    token = (
-        "A number that a leader sends with every write, so that storage can reject a deposed leader, "
-        "whose number is lower."
-    )
+    token, quorum = state("definition.token"), state("definition.quorum")
     if protocol.leader is not None:
-        own = "the leader's term" if name_token(protocol) == "term" else f"`{show(protocol.leader.token)}`"
-        token += f" In this spec it is {own}."
-    quorum = "A set of nodes that is large enough to elect a leader, usually a majority: 2 of 2, 2 of 3, or 3 of 5."
-    quorum += "".join(f" In this spec, a{rule.removeprefix('A')}" for rule in _describe_quorums(protocol))
-    return Fact(about="Term", text=term), Fact(about="Quorum", text=quorum), Fact(about="Fencing token", text=token)
+        kind = "definition.token_is_term" if is_token_a_term(protocol) else "definition.own_token"
+        token = state(kind, general=token, token=show(protocol.leader.token))
+    for rule in _describe_quorums(protocol):
+        quorum = state("definition.own_quorum", general=quorum, **rule.values)
+    terms = {"term": state("definition.term"), "quorum": quorum, "token": token}
+    return tuple(Fact(about=state(f"topic.{topic}"), text=text) for topic, text in terms.items())
 
 
 def list_assumptions(protocol: Protocol) -> tuple[Fact, ...]:
     """Return the assumptions under which the results hold, which a reviewer has to accept."""
     return tuple(
-        Fact(about=about, text=text)
-        for about, texts in (
-            ("Membership", _describe_members(protocol)),
-            ("Leadership", _describe_leadership(protocol)),
-            ("Quorums", _describe_quorums(protocol)),
-            ("Messages", _describe_messages(protocol)),
-            ("Disks", _describe_disks(protocol)),
-            ("Faults", _describe_faults(protocol)),
-            ("Time", _describe_timing(protocol)),
-            ("Fairness", _describe_fairness(protocol)),
+        Fact(about=state(f"topic.{topic}"), text=text)
+        for topic, texts in (
+            ("members", _describe_members(protocol)),
+            ("leadership", _describe_leadership(protocol)),
+            ("quorums", _describe_quorums(protocol)),
+            ("messages", _describe_messages(protocol)),
+            ("disks", _describe_disks(protocol)),
+            ("faults", _describe_faults(protocol)),
+            ("time", _describe_timing(protocol)),
+            ("fairness", _describe_fairness(protocol)),
         )
         for text in texts
     )
 
 
-def _describe_members(protocol: Protocol) -> Iterator[str]:
-    kinds = join_words(
-        f"{kind.name}s{' in a ring, in a fixed order' if kind.ordered else ''}" for kind in protocol.kinds
-    )
-    yield f"The system consists of {kinds}. They are fixed during a run and follow the spec."
+def _describe_members(protocol: Protocol) -> Iterator[Statement]:
+    kinds = (state("assumption.ring" if kind.ordered else "assumption.kind", kind=kind.name) for kind in protocol.kinds)
+    yield state("assumption.members", kinds=tuple(kinds))
 
 
-def _describe_leadership(protocol: Protocol) -> Iterator[str]:
+def _describe_leadership(protocol: Protocol) -> Iterator[Statement]:
     leader = protocol.leader
     if leader is not None:
-        yield f"A {leader.kind} is leader while `{show(leader.condition)}`, with fencing token `{show(leader.token)}`."
+        yield state(
+            "assumption.leadership", kind=leader.kind, condition=show(leader.condition), token=show(leader.token)
+        )
 
 
-def _describe_quorums(protocol: Protocol) -> Iterator[str]:
+def _describe_quorums(protocol: Protocol) -> Iterator[Statement]:
     for definition in protocol.definitions:
         if definition.name == "quorum" or definition.name.startswith("quorum:"):
-            yield f"A set `{definition.parameters[0].name}` is a quorum if `{show(definition.body)}`."
+            yield state("assumption.quorum", set=definition.parameters[0].name, rule=show(definition.body))
 
 
-def _describe_messages(protocol: Protocol) -> Iterator[str]:
+def _describe_messages(protocol: Protocol) -> Iterator[Statement]:
     network = protocol.network
-    can = [
-        *(["be lost"] if network.loss or network.is_growing_set else []),
-        *(["be duplicated"] if network.duplication else []),
-        *(["be reordered"] if network.reordering else []),
-    ]
-    never = [
-        *([] if network.loss or network.is_growing_set else ["lost"]),
-        *([] if network.duplication else ["duplicated"]),
-        *([] if network.reordering else ["reordered on a link"]),
-        "corrupted",
-        "forged",
-    ]
+    possible = [flag for flag in NETWORK_FAULTS if getattr(network, flag) or network.is_growing_set]
+    impossible = [flag for flag in (*NETWORK_FAULTS, "corruption", "forgery") if flag not in possible]
     is_delay_bounded = protocol.timing is not None and protocol.timing.delay is not None
-    can.append("be delayed up to the limit listed under Time" if is_delay_bounded else "be delayed indefinitely")
-    may = f"Messages may {join_words(can, 'or')}."
-    yield f"{may} They are never {join_words(never, 'or')}."
+    yield state(
+        "assumption.unreliable_messages" if possible else "assumption.reliable_messages",
+        may=tuple(state(f"message.may.{flag}") for flag in possible),
+        delay=state("message.may.bounded_delay" if is_delay_bounded else "message.may.any_delay"),
+        never=tuple(state(f"message.never.{flag}") for flag in impossible),
+    )
 
 
-def _describe_disks(protocol: Protocol) -> Iterator[str]:
+def _describe_disks(protocol: Protocol) -> Iterator[Statement]:
     for kind in protocol.kinds:
-        durable = [f"`{variable.name}`" for variable in kind.variables if variable.durable]
-        if durable:
-            yield (
-                f"A {kind.name} writes {join_words(durable)} to disk before it sends a message. A crash loses the rest."
-            )
+        if durable := quote_names(variable.name for variable in kind.variables if variable.durable):
+            yield state("assumption.disks", kind=kind.name, variables=durable)
 
 
-def _describe_faults(protocol: Protocol) -> Iterator[str]:
+def _describe_faults(protocol: Protocol) -> Iterator[Statement]:
     faults = [fault for fault in protocol.faults if fault.up_to != 0]
     if not faults:
-        yield "None: no process crashes or pauses, and the network is never partitioned."
+        yield state("assumption.no_faults")
     for fault in faults:
-        subject = fault.of or "process"
-        frequency = "any number of times" if fault.up_to is None else f"at most {fault.up_to} times in a run"
         if is_covered(fault.kind, timed=protocol.timed):
-            why = "any message may be lost" if fault.kind in LOSSES else "any process may be arbitrarily slow"
-            yield f"`{fault}` is already covered, because {why}."
+            kind = "assumption.covered_by_loss" if fault.kind in LOSSES else "assumption.covered_by_slowness"
+            yield state(kind, fault=str(fault))
         elif fault.kind is FaultKind.DRIFT:
-            yield "Clocks drift, within the limits listed under Time."
+            yield state("assumption.drift")
         else:
-            step = FAULTS[fault.kind]
-            words = step.words if isinstance(step, ProcessStep) else ""
-            yield f"At any moment, {frequency}: {f'a {subject} {words}' if words else 'the network is split in two'}."
+            name = fault.kind.name.lower() if isinstance(FAULTS[fault.kind], ProcessStep) else "partition"
+            event = state(f"event.{name}", kind=fault.of or "process")
+            if fault.up_to is None:
+                yield state("assumption.fault", event=event)
+            else:
+                yield state("assumption.limited_fault", event=event, count=fault.up_to)
 
 
-def _describe_timing(protocol: Protocol) -> Iterator[str]:
+def _describe_timing(protocol: Protocol) -> Iterator[Statement]:
     if protocol.timing is None:
-        yield "No timing assumptions: an armed timer may fire at any moment, and any process may be arbitrarily slow."
+        yield state("assumption.untimed")
         return
     clocks = with_time(protocol, protocol.network, protocol.faults).clocks
     if clocks is not None:
         drifts = any(fault.kind is FaultKind.DRIFT for fault in protocol.faults)
-        yield from map(_to_sentence, describe_timing(clocks, drifts=drifts))
+        yield from map(state_timing, describe_timing(clocks, drifts=drifts))
 
 
-def _to_sentence(text: str) -> str:
-    return f"{text[:1].upper()}{text[1:]}."
+def state_timing(line: str) -> Statement:
+    """Quote a timing assumption as the certificate lists it."""
+    return state("assumption.timing", sentence=_capitalize(line))
 
 
-def _describe_fairness(protocol: Protocol) -> Iterator[str]:
+def _capitalize(text: str) -> str:
+    return f"{text[:1].upper()}{text[1:]}"
+
+
+def _describe_fairness(protocol: Protocol) -> Iterator[Statement]:
     if protocol.fairness is None or not str(protocol.fairness):
         return
-    words = protocol.fairness.describe()
-    assumed = f"{words[0].upper()}{words[1:]} (`{protocol.fairness}`)."
-    if protocol.timed and any(is_promised(protocol, handler.event) for handler in protocol.handlers):
-        yield (
-            f"{assumed} The `leads_to` properties depend on this. The assumptions about actions and "
-            "inputs also apply to `recovers ... within` and to `stays` without a quorum."
-        )
-    else:
-        yield f"{assumed} Only the `leads_to` properties depend on this."
-
-
-# Trusted computing base -----------------------------------------------------------------------------------------------
+    affects_deadlines = protocol.timed and any(is_promised(protocol, handler.event) for handler in protocol.handlers)
+    yield state(
+        "assumption.timed_fairness" if affects_deadlines else "assumption.fairness",
+        declared=str(protocol.fairness),
+        described=_capitalize(protocol.fairness.describe()),
+    )
 
 
 def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
     """Yield the trusted computing base of each kind of result."""
-    if any(result.sizes for result in evidence.believed):
-        trusted = "The spec parser, the encoding of steps as formulas, and Z3"
-        yield Fact(about="proved", text=f"{trusted}. After `--check`, Z3 and cvc5 would both have to be wrong.")
-    if any(True for _ in evidence.explorations):
-        yield Fact(about="holds within bounds", text="The spec parser, and the model checker with its reductions.")
-    if any(result.trace is not None for result in evidence.refuted):
-        replay = "the reference interpreter, which replayed every step of the counterexample"
-        yield Fact(about="violated", text=f"The spec parser, and {replay}.")
+    results = {
+        "proved": any(result.sizes for result in evidence.believed),
+        "checked": any(True for _ in evidence.explorations),
+        "violated": any(result.trace is not None for result in evidence.refuted),
+    }
+    return (Fact(about=state(f"topic.{kind}"), text=state(f"trusted.{kind}")) for kind in results if results[kind])

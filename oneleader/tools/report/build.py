@@ -13,6 +13,7 @@ import msgspec
 
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.render.layout import count
 from oneleader.tools.report.archive import ENDING
 from oneleader.tools.report.assumptions import define_terms, describe_trusted_base, list_assumptions
 from oneleader.tools.report.checks import build_check_section
@@ -21,6 +22,7 @@ from oneleader.tools.report.clauses import ClauseJustification
 from oneleader.tools.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import (
+    FORMAT,
     Attachment,
     Clause,
     Fact,
@@ -30,22 +32,16 @@ from oneleader.tools.report.model import (
     Report,
     Spec,
     TraceSection,
+    state,
 )
 from oneleader.tools.report.mutations import ORDER, MutationResults, convert_mutant
 from oneleader.tools.report.optional_sections import Extras, build_comparison_section, build_simulation_section
-from oneleader.tools.report.phrases import format_count
 from oneleader.tools.report.proofs import build_proof_sections
 from oneleader.tools.report.properties import list_property_results
 
 CHECKS, REFUTATIONS, MISTAKES = "checks", "refutations", "mistakes"
 COMPARISON, SIMULATION, NODE = "comparison", "simulation", "node"
-PARTS = {
-    CHECKS: "all of the spec's checks, not only the first",
-    REFUTATIONS: "DRUP refutations in the certificate, which can be verified without a solver",
-    MISTAKES: "mutation testing of the spec's properties",
-    COMPARISON: "a comparison of clusters of 3, 4 and 5 processes",
-    SIMULATION: "a simulation of generated nodes under faults",
-}
+PARTS = (CHECKS, REFUTATIONS, MISTAKES, COMPARISON, SIMULATION)
 """The optional sections, which are included only on request."""
 
 
@@ -56,7 +52,7 @@ def report_of(inputs: ReportInputs, wanted: frozenset[str], impossible: Mapping[
     source = protocol.source
     node = extras.node
     return Report(
-        format=2,
+        format=FORMAT,
         definitions=define_terms(protocol),
         made_by=f"Oneleader {describe_build(version)}",
         tools=tuple(_list_tool_versions(extras)),
@@ -78,7 +74,7 @@ def report_of(inputs: ReportInputs, wanted: frozenset[str], impossible: Mapping[
         runs=tuple(_list_counterexamples(evidence)),
         left_out=tuple(_list_omissions(inputs, wanted, impossible)),
         again=tuple(_list_commands(inputs, wanted)),
-        node="" if node is None else f"in all states, for {node.sizes}, proved by {node.solver}",
+        node="" if node is None else state("node.validated", sizes=node.sizes, solver=node.solver),
         compared=None if extras.comparison is None else build_comparison_section(extras.comparison),
         simulated=None if extras.simulation is None else build_simulation_section(protocol, extras.simulation),
         mistakes=() if extras.mistakes is None else tuple(_list_mutants(extras.mistakes)),
@@ -118,7 +114,7 @@ def _list_mutants(mutation_results: MutationResults) -> list[Mutant]:
         mutant, trace = convert_mutant(judged), mutation_results.runs.get(number)
         if trace is not None:
             wrong, shows = trace.violation, trace.shows
-            title = f"{wrong.property} is false after {format_count(len(trace), 'step')}" if wrong is not None else ""
+            title = f"{wrong.property} is false after {count(len(trace), 'step')}" if wrong is not None else ""
             title = title or (shows.verdict if shows is not None else mutant.more)
             mutant = msgspec.structs.replace(mutant, shown=build_trace_section(title, trace))
         mutants.append(mutant)
@@ -150,40 +146,39 @@ def _list_omissions(
     if not any(proof.sizes for proof in evidence.proved):
         included.add(REFUTATIONS)  # there is no proof, so no refutations are missing
     if MISTAKES in wanted and gathered.extras.mistakes is None:
-        yield OmittedSection(
-            part=MISTAKES, what=f"{PARTS[MISTAKES]}: the spec is violated even without mutations", command=""
-        )
-    for part, why in impossible.items():
-        yield OmittedSection(
-            part=part, what=f"{PARTS.get(part, 'validation of the generated code')}: {why}", command=""
-        )
-    for part, what in PARTS.items():
+        yield OmittedSection(part=MISTAKES, what=state("part.spec_violated", part=state("part.mistakes")), command="")
+    for part, reason in impossible.items():
+        what = state("part.unavailable", part=state(f"part.{part}"), reason=reason)
+        yield OmittedSection(part=part, what=what, command="")
+    for part in PARTS:
         if part not in included and part not in impossible:
-            yield OmittedSection(
-                part=part, what=what, command=_format_command("report", protocol.source.name, "--with", part)
-            )
+            command = _format_command("report", protocol.source.name, "--with", part)
+            yield OmittedSection(part=part, what=state(f"part.{part}"), command=command)
 
 
 def _list_commands(gathered: ReportInputs, wanted: frozenset[str]) -> Iterator[Fact]:
     name, extras, checks = gathered.evidence.protocol.source.name, gathered.extras, gathered.evidence.protocol.checks
     for verdict in gathered.evidence.verdicts:
-        yield Fact(about=f"check {verdict.check}", text=_format_command("check", name, "--check", verdict.check))
+        yield Fact(
+            about=state("command.check", name=verdict.check),
+            text=_format_command("check", name, "--check", verdict.check),
+        )
     if gathered.certified is not None:
         folder = f"{gathered.evidence.protocol.name}-certificate"
-        yield Fact(about="the proof", text=_format_command("prove", name, "--out", folder))
-        yield Fact(about="the certificate, with a second solver", text=_format_command("recheck", folder))
+        yield Fact(about=state("command.prove"), text=_format_command("prove", name, "--out", folder))
+        yield Fact(about=state("command.recheck"), text=_format_command("recheck", folder))
     elif not gathered.evidence.refuted:
-        yield Fact(about="why there is no proof", text=_format_command("prove", name))
-    for about, part, command in (
-        ("the generated code", extras.node, _format_command("generate", name, "--out", "elector")),
-        ("the comparison", extras.comparison, _format_command("compare", name)),
-        ("the simulation", extras.simulation, _format_command("simulate", name)),
-        ("mutation testing", extras.mistakes, _format_command("mutate", name, "--check", checks[0].name)),
+        yield Fact(about=state("command.no_proof"), text=_format_command("prove", name))
+    for part, command, options in (
+        (extras.node, "generate", ("--out", "elector")),
+        (extras.comparison, "compare", ()),
+        (extras.simulation, "simulate", ()),
+        (extras.mistakes, "mutate", ("--check", checks[0].name)),
     ):
         if part is not None:
-            yield Fact(about=about, text=command)
+            yield Fact(about=state(f"command.{command}"), text=_format_command(command, name, *options))
     flags = [word for part in PARTS if part in wanted for word in ("--with", part)]
-    yield Fact(about="this report", text=_format_command("report", name, *flags))
+    yield Fact(about=state("command.report"), text=_format_command("report", name, *flags))
 
 
 def _format_command(*words: str) -> str:

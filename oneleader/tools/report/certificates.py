@@ -7,13 +7,15 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from oneleader import __version__
-from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError, read_manifest
+from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
+from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -109,7 +111,18 @@ def recheck_archive(
         if result.wrong:
             return RecheckSummary(None, result, result.wrong)
         claimed = read_manifest(folder)
-        if (claimed.network, claimed.faults) != (protocol.network, protocol.faults):
+        if not _covers_spec_environment(claimed, protocol):
             return RecheckSummary(None, result, (OTHER_WORLD,))
         whole = check(Source(protocol.source.name, read_text(folder / "proof.elect")))[0]
         return RecheckSummary(CertificateArchive(claimed, whole, content), result)
+
+
+def _covers_spec_environment(claimed: CertificateContents, protocol: Protocol) -> bool:
+    """Return whether a certificate's claims hold under the spec's own network and faults."""
+    if claimed.faults != protocol.faults:
+        return False
+    if claimed.network == protocol.network:
+        return True
+    # A worse network proves more about safety, but a recovery schedule may rely on reordering.
+    is_recovery_valid = not claimed.manifest.recovery or not find_unsupported(protocol, protocol.network)
+    return is_recovery_valid and includes_own_network(protocol, claimed.groups[0].assumptions)

@@ -6,7 +6,7 @@ from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.render.report import describe_bounds, format_exploration
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.tools.report.model import CheckSection, ExplorationRow, Point
-from oneleader.tools.report.phrases import describe_sizes
+from oneleader.tools.report.phrases import describe_sizes, join_statements
 
 
 def build_check_section(verdict: Verdict) -> CheckSection:
@@ -26,7 +26,9 @@ def _summarize_exploration(exploration: Exploration) -> ExplorationRow:
     is_complete = exploration.outcome is not None and exploration.outcome.status in (Status.EXHAUSTED, Status.VIOLATION)
     lines = [line[4:] for line in format_exploration(exploration, measured=False)][2:] if is_complete else []
     return ExplorationRow(
-        sizes=f"{describe_sizes(protocol, [exploration.model.sizes])}, {describe_bounds(exploration.model)}",
+        sizes=join_statements(
+            "commas", [describe_sizes(protocol, [exploration.model.sizes]), describe_bounds(exploration.model)]
+        ),
         answer=exploration.answer.value,
         reason=exploration.reason,
         figures=tuple(lines),

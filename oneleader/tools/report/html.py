@@ -1,6 +1,6 @@
 """Render a report as a self-contained HTML page that needs no server or network.
 
-All content comes from the `Report` value, which is also embedded in the page as data. `tools.report.verify` can
+All content comes from the `Report` value and a wording, which are both embedded in the page. `tools.report.verify` can
 therefore render the page again and detect edits.
 """
 
@@ -9,22 +9,23 @@ from __future__ import annotations
 import base64
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from importlib.resources import files
 from itertools import groupby
 
 import msgspec
-from jinja2 import Environment, PackageLoader, StrictUndefined
+from jinja2 import Environment, StrictUndefined
 from markupsafe import Markup, escape
 
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import STANDARD, Answer, Result
 from oneleader.spec.highlight import spans
 from oneleader.spec.protocol import PropertyKind
 from oneleader.tools.explorer.saved_page import PLAYER, bundle_scripts, read_page_file
-from oneleader.tools.report.model import ClaimStatus, Fact, Mutant, Point, Report, ReportV1, StepDuration
-from oneleader.tools.report.phrases import EXTRA_TITLES, as_seen, label_of, label_spec
-from oneleader.tools.report.properties import PROVED, group_properties, title_of
+from oneleader.tools.report.model import ClaimStatus, Fact, Mutant, Point, PropertyRow, Report, StepDuration, Text
+from oneleader.tools.report.phrases import as_seen
+from oneleader.tools.report.properties import PROVED, group_properties
+from oneleader.tools.report.wording import Wording, load_wording
 
 TONES = {
     ClaimStatus.PROVED.value: "good",
@@ -45,15 +46,24 @@ INVARIANT = PropertyKind.INVARIANT.value
 
 
 def render_page(
-    report: ReportV1, certificate: bytes, measured: Sequence[StepDuration], *, unfolded: bool = False
+    report: Report,
+    certificate: bytes,
+    measured: Sequence[StepDuration],
+    *,
+    unfolded: bool = False,
+    wording: Wording | None = None,
 ) -> str:
-    """Render the page. `unfolded` expands all sections for printing."""
-    environment = _create_environment()
-    directory = "" if isinstance(report, Report) else "legacy_v1/"
-    times = environment.get_template(f"{directory}times.html.j2").render(
+    """Render the page, by default in the wording of the report's format. `unfolded` expands all sections for printing.
+
+    A wording's templates are code, so it must come from a trusted source. Raises WordingError.
+    """
+    wording = wording or load_wording(report.format)
+    environment = _create_environment(wording)
+    times = environment.from_string(wording.times).render(
         times=measured, unfolded=unfolded, data=_embed_json(list(measured))
     )
-    return environment.get_template(f"{directory}report.html.j2").render(
+    data, report = _embed_json(report), wording.apply(report)
+    return environment.from_string(wording.page).render(
         report=report,
         certificate=_to_data_url("application/x-xz", certificate) if certificate else "",
         spec=_to_data_url("text/plain;charset=utf-8", report.spec.text.encode()),
@@ -63,16 +73,25 @@ def render_page(
         style=Markup(_read_asset("style.css")),
         player_style=Markup(read_page_file("style.css").replace(":root", ":host")),
         script=Markup(bundle_scripts(PLAYER) + _read_asset("script.js")),
-        data=_embed_json(report),
+        data=data,
+        wording=_embed_json(wording),
         times=Markup(times),
     )
 
 
-@cache
-def _create_environment() -> Environment:
+def label_spec(name: str, wording: Wording) -> str:
+    """Return the label for a spec's name in the header. The name of a built-in spec has no file extension."""
+    return wording.label("source", "file" if "." in name else "built_in")
+
+
+def title_property(result: PropertyRow, wording: Wording) -> str:
+    """Return the name to show for a property. `failure` would read as if a failure had been proved."""
+    return wording.label("title", result.name) if result.kind == STANDARD else result.name
+
+
+def _create_environment(wording: Wording) -> Environment:
     """Create the Jinja environment. Autoescaping ensures that text from a spec never becomes markup."""
     environment = Environment(
-        loader=PackageLoader("oneleader.tools.report"),
         autoescape=True,
         undefined=StrictUndefined,
         trim_blocks=True,
@@ -80,19 +99,18 @@ def _create_environment() -> Environment:
         keep_trailing_newline=True,
         finalize=_sanitize,
     )
+    # The templates of earlier releases call these filters too.
     environment.filters |= {
         "said": _render_sentence,
         "coloured": _highlight_spec,
         "tone": lambda answer: TONES.get(answer.value if isinstance(answer, ClaimStatus) else answer, "open"),
         "counted": lambda count, noun: f"{count} {noun}{'' if count == 1 else 's'}",
         "coverage": _format_coverage,
-        "mistakes": _summarize_mutants,
-        "mutants": lambda mutants: _summarize_mutants(mutants, label_of),
-        "label": label_of,
-        "spec_label": label_spec,
-        "extra_title": lambda part: EXTRA_TITLES.get(part, part),
+        "mutants": lambda mutants: _summarize_mutants(mutants, wording),
+        "label": lambda key, table="result": wording.label(table, key),
+        "spec_label": lambda name: label_spec(name, wording),
         "grouped": group_properties,
-        "property_title": title_of,
+        "property_title": lambda result: title_property(result, wording),
         "groupby_about": _group_by_topic,
         "as_image": lambda svg: _to_data_url("image/svg+xml", svg.encode()),
         "bytes": lambda size: f"{size / 1e6:.1f} MB" if size >= 1e6 else f"{size / 1e3:.0f} kB",
@@ -127,7 +145,7 @@ def _render_sentence(text: str) -> Markup:
     )
 
 
-def _group_by_topic(facts: Iterable[Fact]) -> list[tuple[str, list[Fact]]]:
+def _group_by_topic(facts: Iterable[Fact]) -> list[tuple[Text, list[Fact]]]:
     return [(about, list(group)) for about, group in groupby(facts, lambda fact: fact.about)]
 
 
@@ -136,15 +154,15 @@ def _format_coverage(points: Sequence[Point]) -> str:
     return f"{sum(point.taken for point in expected)} of {len(expected)} taken"
 
 
-def _summarize_mutants(mistakes: Sequence[Mutant], label: Callable[[str], str] = str) -> str:
-    counts = Counter(label(mutant.answer) for mutant in mistakes)
+def _summarize_mutants(mistakes: Sequence[Mutant], wording: Wording) -> str:
+    counts = Counter(wording.label("result", mutant.answer) for mutant in mistakes)
     return ", ".join(f"{count} {answer}" for answer, count in counts.most_common())
 
 
 # The spec ------------------------------------------------------------------------------------------------------------
 
 
-def _find_uncovered_lines(report: ReportV1) -> frozenset[int]:
+def _find_uncovered_lines(report: Report) -> frozenset[int]:
     """Return the lines of the handlers and branches that should be reachable but that no check covered."""
     taken = {point.line for check in report.checks for point in check.points if point.taken}
     return frozenset(

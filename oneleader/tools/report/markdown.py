@@ -9,9 +9,11 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.search.verdict import STANDARD
-from oneleader.tools.report.model import ProofPart, PropertyRow, Report, StepDuration, TraceSection
-from oneleader.tools.report.phrases import as_seen, label_of, label_spec
-from oneleader.tools.report.properties import group_properties, title_of
+from oneleader.tools.report.html import label_spec, title_property
+from oneleader.tools.report.model import ProofPart, PropertyRow, Report, StepDuration, Text, TraceSection
+from oneleader.tools.report.phrases import as_seen
+from oneleader.tools.report.properties import group_properties
+from oneleader.tools.report.wording import load_wording
 
 SPECIAL = re.compile(
     r"[\\`*_\[\]<>&|~$]|:(?=\S)|(?<=www)\.|^[-+=]|(?P<number>^\d+)[.)]|(?P<call>[@#])(?=\w)", re.IGNORECASE
@@ -28,18 +30,18 @@ def render_markdown(report: Report, measured: Sequence[StepDuration]) -> str:
 
 
 def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[str]:
-    yield f"## {escape_text(report.spec.protocol)}: {label_of(report.standing.value)}"
+    yield f"## {escape_text(report.spec.protocol)}: {_label_result(report.standing.value)}"
     yield ""
-    yield f"{label_spec(report.spec.name)}: {format_inline_code(report.spec.name)}"
+    yield f"{label_spec(report.spec.name, load_wording())}: {format_inline_code(report.spec.name)}"
     yield ""
     for claim in report.claims:
-        yield f"> **{label_of(claim.standing.value)}** — {escape_sentence(claim.text)}"
+        yield f"> **{_label_result(claim.standing.value)}** — {escape_sentence(claim.text)}"
         yield ">"
     yield ""
     yield from (f"- **{escape_text(term.about)}**: {escape_sentence(term.text)}" for term in report.definitions)
     yield ""
-    for heading, properties in group_properties(report.properties).items():
-        yield f"**{heading}**"
+    for group, properties in group_properties(report.properties).items():
+        yield f"**{load_wording().label('group', group)}**"
         yield ""
         yield from _render_table(("property", "result", "for"), map(_format_property, properties))
     yield "**Not claimed**"
@@ -63,7 +65,7 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield from _render_details(
             title,
             (
-                f"- line {item.line}, {escape_sentence(item.says)}: {escape_text(label_of(item.answer))}"
+                f"- line {item.line}, {escape_sentence(item.says)}: {escape_text(_label_result(item.answer))}"
                 for item in not_killed
             ),
         )
@@ -97,11 +99,16 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield f"Searches, proofs and other timed steps took {total:.1f} s. The command also does untimed work."
 
 
+def _label_result(result: str) -> str:
+    return load_wording().label("result", result)
+
+
 def _format_property(result: PropertyRow) -> tuple[str, str, str]:
-    name = format_inline_code(result.name) if title_of(result) == result.name else escape_text(title_of(result))
+    title = title_property(result, load_wording())
+    name = format_inline_code(result.name) if title == result.name else escape_text(title)
     statement = escape_sentence(result.formula) if result.kind == STANDARD else format_inline_code(result.formula)
-    scope = result.where + (f"; {result.remark}" if result.remark else "")
-    return f"{name}: {statement}", escape_text(label_of(result.answer)), escape_text(scope)
+    scope = "; ".join(load_wording().format(text) for text in (result.where, result.remark) if text)
+    return f"{name}: {statement}", escape_text(_label_result(result.answer)), escape_text(scope)
 
 
 def _render_clauses(proof: ProofPart) -> Iterator[str]:
@@ -135,9 +142,9 @@ def _render_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> Iter
 # Escaping ------------------------------------------------------------------------------------------------------------
 
 
-def escape_text(words: str) -> str:
+def escape_text(words: Text) -> str:
     """Escape text so that it appears literally, on one line."""
-    return SPECIAL.sub(_escape_match, re.sub(r"\s+", " ", as_seen(words)))
+    return SPECIAL.sub(_escape_match, re.sub(r"\s+", " ", as_seen(load_wording().format(words))))
 
 
 def _escape_match(match: re.Match[str]) -> str:
@@ -146,20 +153,20 @@ def _escape_match(match: re.Match[str]) -> str:
     return f"{match['number'] or ''}&#{ord(match[0][-1])};"
 
 
-def format_inline_code(words: str) -> str:
+def format_inline_code(words: Text) -> str:
     """Format a name, formula or command as inline code that is also safe in a table.
 
     A code span cannot contain a bar in a table, or backticks at its ends, so such text uses a `<code>` element.
     """
-    line = " ".join(as_seen(words).split())
+    line = " ".join(as_seen(load_wording().format(words)).split())
     if "|" in line or "`" in line:
         return f"<code>{escape_text(line)}</code>"
     return f"`{line}`" if line else ""
 
 
-def escape_sentence(sentence: str) -> str:
+def escape_sentence(sentence: Text) -> str:
     """Escape a sentence and keep its backtick spans as inline code."""
-    parts = re.split("`([^`]*)`", sentence)
+    parts = re.split("`([^`]*)`", load_wording().format(sentence))
     return "".join(format_inline_code(part) if index % 2 else escape_text(part) for index, part in enumerate(parts))
 
 

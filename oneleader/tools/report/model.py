@@ -3,15 +3,33 @@
 from __future__ import annotations
 
 from enum import Enum
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
 from oneleader.tools.explorer.schema import Run
 
+FORMAT: Final = 3
+
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The base class of all report data. Strings are plain text, which renderers must escape."""
+
+
+class Statement(Part, frozen=True):
+    """A sentence or a phrase as data: its kind, and the values that it is about. A wording supplies the words."""
+
+    kind: str
+    values: dict[str, Statement | str | int | tuple[Statement | str | int, ...]]
+
+
+Text = Statement | str
+"""A statement, or its words. Formats 1 and 2 stored only the words."""
+
+
+def state(kind: str, /, **values: Text | int | tuple[Text | int, ...]) -> Statement:
+    """Return a statement. `kind` is a key of `templates/phrases.toml`."""
+    return Statement(kind=kind, values=values)
 
 
 class ClaimStatus(Enum):
@@ -27,7 +45,7 @@ class Claim(Part, frozen=True):
     """A sentence that can be quoted verbatim."""
 
     standing: ClaimStatus
-    text: str
+    text: Text
 
 
 class PropertyRow(Part, frozen=True):
@@ -39,18 +57,18 @@ class PropertyRow(Part, frozen=True):
 
     name: str
     kind: str
-    formula: str
+    formula: Text
     called: str
     answer: str
-    where: str
-    remark: str
+    where: Text
+    remark: Text
 
 
 class Fact(Part, frozen=True):
     """A statement and its topic."""
 
-    about: str
-    text: str
+    about: Text
+    text: Text
 
 
 class Spec(Part, frozen=True):
@@ -69,7 +87,7 @@ class Spec(Part, frozen=True):
 class ExplorationRow(Part, frozen=True):
     """The search of one model configuration. `figures` holds its statistics."""
 
-    sizes: str
+    sizes: Text
     answer: str
     reason: str
     figures: tuple[str, ...]
@@ -112,7 +130,7 @@ class Clause(Part, frozen=True):
 
     name: str
     formula: str
-    says: str
+    says: Text
     fails: TraceSection | None = None
     remark: str = ""
 
@@ -122,13 +140,13 @@ class Obligation(Part, frozen=True):
 
     title: str
     goals: int
-    sizes: tuple[str, ...]
+    sizes: tuple[Text, ...]
 
 
 class ProvedSize(Part, frozen=True):
     """Proof statistics for one size. `refuted` counts the goals that were also proved by a propositional refutation."""
 
-    sizes: str
+    sizes: Text
     obligations: int
     goals: int
     refuted: int
@@ -192,7 +210,7 @@ class OmittedSection(Part, frozen=True):
     """An omitted section and the command that adds it. `command` is empty if the section is unavailable."""
 
     part: str
-    what: str
+    what: Text
     command: str
 
 
@@ -211,19 +229,20 @@ class StepDuration(Part, frozen=True):
     seconds: float
 
 
-class ReportV1(Part, frozen=True):
-    """The fields of format 1, which every later format has too.
+class Report(Part, frozen=True, kw_only=True):
+    """All content of a report.
 
     `tools` lists the tools that affect the content, with their versions. `asked` names the requested optional sections.
-    `again` holds the commands that reproduce each part.
+    `again` holds the commands that reproduce each part. `definitions` explain the terms that the claims use.
     """
 
+    format: Literal[1, 2, 3] = 1
     made_by: str
     tools: tuple[str, ...]
     asked: tuple[str, ...]
     spec: Spec
     claims: tuple[Claim, ...]
-    not_claimed: tuple[str, ...]
+    not_claimed: tuple[Text, ...]
     properties: tuple[PropertyRow, ...]
     assumptions: tuple[Fact, ...]
     rests_on: tuple[Fact, ...]
@@ -232,7 +251,8 @@ class ReportV1(Part, frozen=True):
     runs: tuple[TraceSection, ...]
     left_out: tuple[OmittedSection, ...]
     again: tuple[Fact, ...]
-    node: str = ""
+    definitions: tuple[Fact, ...] = ()
+    node: Text = ""
     compared: ComparisonSection | None = None
     mistakes: tuple[Mutant, ...] = ()
     simulated: SimulationSection | None = None
@@ -241,12 +261,3 @@ class ReportV1(Part, frozen=True):
     @property
     def standing(self) -> ClaimStatus:
         return self.claims[0].standing
-
-
-class Report(ReportV1, frozen=True, kw_only=True):
-    """The current format. `report --check` compares its sentences exactly, so rewording them needs a new format number.
-
-    `definitions` explain the terms that the claims use."""
-
-    format: Literal[2]
-    definitions: tuple[Fact, ...]

@@ -16,6 +16,7 @@ from oneleader.modelcheck.mutations.classify import (
     UnclassifiedMutant,
 )
 from oneleader.modelcheck.mutations.survey import OriginalViolatedError, Survey, SurveyRun
+from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
@@ -23,7 +24,6 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.model import Mutant
-from oneleader.tools.report.phrases import format_count
 
 MEMORY_LIMIT_BYTES = 2**27
 """The memory limit in bytes for the search of each mutant."""
@@ -141,12 +141,12 @@ def _describe_fate(
         case KilledMutant(by, length, within, why):
             if by == COVERAGE or length is None:
                 return _MutantRow("noticed", "" if by == COVERAGE else by, why)
-            return _MutantRow("noticed", by, f"after {format_count(length, 'step')} with {within}")
+            return _MutantRow("noticed", by, f"after {count(length, 'step')} with {within}")
         case SurvivingMutant(_, length, within, _):
             return _MutantRow(
                 "not noticed",
                 "",
-                f"a run of {format_count(length, 'step')} with {within} distinguishes it from the spec",
+                f"a run of {count(length, 'step')} with {within} distinguishes it from the spec",
             )
         case EquivalentMutant(within, reached):
             bounds = f" within {', '.join(reached)}" if reached else ""

@@ -14,7 +14,8 @@ from oneleader.tools.report.evidence import RefutedProperty
 from oneleader.tools.report.model import ComparisonSection, Row, StepDuration
 from oneleader.tools.report.model import SimulationSection as SimulatedPart
 from oneleader.tools.report.mutations import MutationResults
-from oneleader.tools.report.phrases import describe_sizes, join_words
+from oneleader.tools.report.phrases import describe_sizes, join_statements, quote_names
+from oneleader.tools.report.wording import load_wording
 
 # The comparison and the simulator are slow to import, and most reports have neither.
 if TYPE_CHECKING:
@@ -114,16 +115,17 @@ def build_simulation_section(protocol: Protocol, result: CampaignResult) -> Simu
 def _summarize_simulation(protocol: Protocol, simulation: CampaignResult) -> Iterator[str]:
     from oneleader.tools.simulate.as_json import sum_statistics
 
+    wording = load_wording()
     total, world = sum_statistics(simulation.counted), simulation.world
-    runs = f"{len(simulation.counted):,} runs of {describe_sizes(protocol, [world.sizes])}"
+    runs = f"{len(simulation.counted):,} runs of {wording.format(describe_sizes(protocol, [world.sizes]))}"
     yield f"{runs}, {total.seconds:,.0f} simulated seconds in total, starting at seed {total.seed}."
-    yield f"{total.faults:,} faults: {join_words(world.faults) if world.faults else 'none'}."
+    yield f"{total.faults:,} faults: {wording.format(join_statements('and', list(world.faults))) or 'none'}."
     yield f"{total.messages:,} messages; {total.elections:,} leaders elected."
     if simulation.wrong is not None:
         return
     yield f"All {total.steps:,} steps conform to the spec, and no property was violated."
     if unchecked := list_unchecked_properties(protocol):
-        yield f"Not checked in these runs: {join_words(f'`{name}`' for name in unchecked)}."
+        yield f"Not checked in these runs: {wording.format(join_statements('and', quote_names(unchecked)))}."
     if protocol.leader is not None and not total.elections:
         yield "No leader was elected: elections either fail or take longer than a run."
     yield "These runs are random samples, not a proof."

@@ -1,4 +1,4 @@
-"""Phrase sizes, networks and faults for the sentences of a report."""
+"""State sizes, networks and faults for the sentences of a report."""
 
 from __future__ import annotations
 
@@ -11,57 +11,22 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.show import show
+from oneleader.tools.report.model import Statement, Text, state
 
 Sizes = tuple[int | None, ...]
 """The number of processes of each type, in the spec's order. None means any number."""
-
-FAULTS = {
-    FaultKind.RESTART: "restarts",
-    FaultKind.CRASH: "crashes",
-    FaultKind.DISK_LOSS: "wiped disks",
-    FaultKind.PARTITION: "partitions",
-    FaultKind.PAUSE: "pauses",
-    FaultKind.DRIFT: "clock drift",
-    FaultKind.CUT: "cut links",
-}
+NETWORK_FAULTS = ("loss", "duplication", "reordering")
 
 
-LABELS = {
-    "refuted": "violated",
-    "not known": "unknown",
-    "not decided": "unknown",
-    "witnessed": "reached",
-    "no witness": "not reached",
-    "noticed": "killed",
-    "not noticed": "survived",
-    "no difference": "equivalent",
-}
-"""The words that a reader sees for the result values in a report's data."""
-
-EXTRA_TITLES = {
-    "checks": "further checks",
-    "refutations": "DRUP refutations",
-    "mistakes": "mutation testing",
-    "comparison": "comparison of cluster sizes",
-    "node": "validation of generated code",
-}
-"""The words that a reader sees for the optional parts of a report."""
+def is_token_a_term(protocol: Protocol) -> bool:
+    """Return whether the leader's fencing token is a variable that holds its term."""
+    return protocol.leader is not None and re.fullmatch(r"(\w+_)?term", show(protocol.leader.token)) is not None
 
 
-def label_spec(name: str) -> str:
-    """Return the label for a spec's name in the header. The name of a built-in spec has no file extension."""
-    return "Spec file" if "." in name else "Spec"
-
-
-def label_of(result: str) -> str:
-    """Return the word that a reader sees for a result value."""
-    return LABELS.get(result, result)
-
-
-def name_token(protocol: Protocol) -> str:
-    """Return `term` if the leader's fencing token is a variable that holds its term, and `fencing token` otherwise."""
-    is_term = protocol.leader is not None and re.fullmatch(r"(\w+_)?term", show(protocol.leader.token))
-    return "term" if is_term else "fencing token"
+def name_leadership(protocol: Protocol) -> dict[str, Text]:
+    """Return the values for a statement about leaders: their process type, and what their token is called."""
+    kind = "process" if protocol.leader is None else protocol.leader.kind
+    return {"kind": kind, "token": state("token.term" if is_token_a_term(protocol) else "token.other")}
 
 
 def as_seen(text: str) -> str:
@@ -69,20 +34,25 @@ def as_seen(text: str) -> str:
     return text if text.isprintable() else "\n".join(map(sanitize_line, text.split("\n")))
 
 
-def join_words(parts: Iterable[str], last: str = "and") -> str:
-    """Join the parts as in `a, b and c`."""
-    *others, end = parts
-    return f"{', '.join(others)} {last} {end}" if others else end
+def quote_names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(f"`{name}`" for name in names)
 
 
-def format_count(count: int | None, kind: str) -> str:
-    """Format a count: `1 node`, `3 nodes` or `any number of nodes`."""
+def join_statements(separator: str, items: Sequence[Text]) -> Text:
+    """Join items with `and`, `or`, `commas` or `semicolons`."""
+    if len(items) < 2:
+        return items[0] if items else ""
+    return state(f"list.{separator}", items=tuple(items))
+
+
+def describe_count(count: int | None, kind: str) -> Statement:
+    """State a count: `1 node`, `3 nodes` or `any number of nodes`."""
     if count is None:
-        return f"any number of {kind}s"
-    return f"{count} {kind}{'' if count == 1 else 's'}"
+        return state("count.any", kind=kind)
+    return state("count.one", kind=kind) if count == 1 else state("count.many", numbers=(count,), kind=kind)
 
 
-def describe_sizes(protocol: Protocol, sizes: Sequence[Sizes]) -> str:
+def describe_sizes(protocol: Protocol, sizes: Sequence[Sizes]) -> Text:
     """Describe sizes, as in `3, 4 and 5 nodes` or `any number of clients with 1 lock_service`.
 
     An unbounded size is described alone, without the fixed sizes.
@@ -94,42 +64,44 @@ def describe_sizes(protocol: Protocol, sizes: Sequence[Sizes]) -> str:
     if not differing:
         return _describe_size(protocol, sizes[0])
     if len(differing) > 1:
-        return join_words((_describe_size(protocol, size) for size in sizes), "or")
+        return join_statements("or", [_describe_size(protocol, size) for size in sizes])
     index = differing[0]
-    numbers = sorted({size[index] or 0 for size in sizes})
-    return _describe_size(
-        protocol, sizes[0], {index: join_words(map(str, numbers)) + f" {protocol.kinds[index].name}s"}
-    )
+    numbers = tuple(sorted({size[index] or 0 for size in sizes}))
+    counts = state("count.many", numbers=numbers, kind=protocol.kinds[index].name)
+    return _describe_size(protocol, sizes[0], {index: counts})
 
 
-def describe_recovery_sizes(protocol: Protocol, sizes: Sequence[int | None]) -> str:
+def describe_recovery_sizes(protocol: Protocol, sizes: Sequence[int | None]) -> Text:
     """Describe the sizes of a recovery proof, which never covers a single node as part of "any number"."""
     if None in sizes:
-        return f"two or more {protocol.kinds[0].name}s"
+        return state("count.two_or_more", kind=protocol.kinds[0].name)
     return describe_sizes(protocol, [(size,) for size in sizes])
 
 
-def _describe_size(protocol: Protocol, sizes: Sizes, overrides: dict[int, str] | None = None) -> str:
+def _describe_size(protocol: Protocol, sizes: Sizes, overrides: dict[int, Statement] | None = None) -> Text:
     """Describe one size, naming process types with a single instance last."""
     overrides = overrides or {}
-    parts = [overrides.get(index, format_count(sizes[index], kind.name)) for index, kind in enumerate(protocol.kinds)]
+    parts = [overrides.get(index, describe_count(sizes[index], kind.name)) for index, kind in enumerate(protocol.kinds)]
     single = [index for index, size in enumerate(sizes) if size == 1 and index not in overrides]
-    many = [part for index, part in enumerate(parts) if index not in single]
-    alone = [parts[index] for index in single]
-    return f"{join_words(many)} with {join_words(alone)}" if many and alone else join_words(many or alone)
+    many = tuple(part for index, part in enumerate(parts) if index not in single)
+    alone = tuple(parts[index] for index in single)
+    if many and alone:
+        return state("count.with_singletons", many=many, single=alone)
+    return join_statements("and", many or alone)
 
 
-def describe_bounded_sizes(protocol: Protocol, explorations: Sequence[Exploration], form: str = " within {}") -> str:
+def describe_bounded_sizes(protocol: Protocol, explorations: Sequence[Exploration], form: str = "count.within") -> Text:
     """Describe sizes with their bounds: `3 nodes within term <= 3; 4 and 5 nodes within term <= 2`.
 
-    Bounds are omitted if the search never reached them. `form` is the format string for the bounds.
+    Bounds are omitted if the search never reached them. `form` is the kind of statement that adds them.
     """
     by_bounds: dict[str, list[Sizes]] = {}
     for exploration in _drop_subsumed(explorations):
         reached = exploration.outcome is None or bool(exploration.outcome.reached)
         by_bounds.setdefault(describe_bounds(exploration.model) if reached else "", []).append(exploration.model.sizes)
-    return "; ".join(
-        describe_sizes(protocol, sizes) + (form.format(bounds) if bounds else "") for bounds, sizes in by_bounds.items()
+    described = ((bounds, describe_sizes(protocol, sizes)) for bounds, sizes in by_bounds.items())
+    return join_statements(
+        "semicolons", [state(form, sizes=sizes, bounds=bounds) if bounds else sizes for bounds, sizes in described]
     )
 
 
@@ -153,19 +125,22 @@ def _is_within(model: Model, other: Model) -> bool:
     )
 
 
-def describe_environment(network: Network, faults: Iterable[Fault], *, timed: bool) -> str:
+def describe_environment(network: Network, faults: Iterable[Fault], *, timed: bool) -> Statement:
     """Describe the network and faults, as in `under message loss, duplication, reordering and restarts`."""
-    flags = (("loss", network.loss), ("duplication", network.duplication), ("reordering", network.reordering))
-    of_network = [word for word, is_enabled in flags if is_enabled]
-    of_network[:1] = [f"message {word}" for word in of_network[:1]]
-    of_processes = [_describe_fault(fault) for fault in faults if fault.up_to != 0]
-    limits = ", within the spec's timing assumptions" if timed else ""
-    if of_network:
-        return f"under {join_words([*of_network, *of_processes])}{limits}"
-    return f"on a reliable network {f'under {join_words(of_processes)}' if of_processes else 'without faults'}{limits}"
+    of_network = [state(f"network.{flag}") for flag in NETWORK_FAULTS if getattr(network, flag)]
+    of_network[:1] = [state("network.first", fault=fault) for fault in of_network[:1]]
+    assumed = (*of_network, *(_describe_fault(fault) for fault in faults if fault.up_to != 0))
+    kind = "unreliable" if of_network else "reliable" if assumed else "perfect"
+    environment = state(f"environment.{kind}", faults=assumed)
+    return state("environment.timed", environment=environment) if timed else environment
 
 
-def _describe_fault(fault: Fault) -> str:
-    target = "" if fault.of is None else f" of {fault.of}"
-    limit = "" if fault.up_to is None else f" (up to {fault.up_to})"
-    return f"{FAULTS[fault.kind]}{target}{limit}"
+def name_fault(kind: FaultKind) -> Statement:
+    return state(f"fault.{kind.name.lower()}")
+
+
+def _describe_fault(fault: Fault) -> Statement:
+    described = name_fault(fault.kind)
+    if fault.of is not None:
+        described = state("fault.of", fault=described, kind=fault.of)
+    return described if fault.up_to is None else state("fault.up_to", fault=described, count=fault.up_to)

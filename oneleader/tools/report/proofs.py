@@ -12,9 +12,9 @@ from oneleader.modelcheck.proof.scope import ANY, expand_size
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.evidence import ProvedProperties
-from oneleader.tools.report.model import Clause, Obligation, ProofPart, ProvedSize
+from oneleader.tools.report.model import Clause, Obligation, ProofPart, ProvedSize, Text, state
 from oneleader.tools.report.phrases import describe_sizes
-from oneleader.tools.report.properties import TEXTS, format_formula
+from oneleader.tools.report.properties import format_formula
 
 
 def list_proved_properties(claimed: CertificateContents, whole: Protocol) -> tuple[ProvedProperties, ...]:
@@ -58,7 +58,7 @@ def _build_proof(claimed: CertificateContents, group: ClaimGroup, whole: Protoco
     )
 
 
-def _describe_size(whole: Protocol, size: ClaimedSize) -> str:
+def _describe_size(whole: Protocol, size: ClaimedSize) -> Text:
     return describe_sizes(whole, [expand_size(whole, _parse_size(size.size))])
 
 
@@ -69,7 +69,7 @@ def _list_clauses(group: ClaimGroup, whole: Protocol) -> Iterator[Clause]:
         yield Clause(
             name=name,
             formula=format_formula(claim) if claim is not None else "",
-            says=claim.description if claim is not None else TEXTS[name],
+            says=claim.description if claim is not None else state(f"standard.{name}"),
         )
 
 

@@ -6,35 +6,24 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, MINORITY_TEXT
-from oneleader.modelcheck.render.summary import LIVENESS, SAFETY, SANITY
+from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS
 from oneleader.spec.protocol import LIVENESS_KINDS, Property, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, RefutedProperty
-from oneleader.tools.report.model import PropertyRow
+from oneleader.tools.report.model import PropertyRow, Statement, Text, state
 from oneleader.tools.report.phrases import (
     describe_bounded_sizes,
+    describe_count,
     describe_recovery_sizes,
     describe_sizes,
-    format_count,
-    join_words,
+    join_statements,
 )
 
 PROVED = "proved"
-TEXTS = {
-    **STANDARD_TEXTS,
-    FAILURE: STANDARD_TEXTS[FAILURE].removeprefix("no runtime errors: "),
-    MINORITY_CANNOT_ELECT: MINORITY_TEXT,
-    SOMEBODY_LEADS: "some run elects a leader",
-}
-TITLES = {FAILURE: "no runtime errors", SOMEBODY_LEADS: "a leader can be elected"}
-HEADINGS = {
-    SAFETY: "Safety: nothing bad happens",
-    LIVENESS: "Liveness: the system makes progress",
-    SANITY: "Sanity checks: the spec is not vacuous or broken",
-}
+STANDARD_NAMES = (*STANDARD_TEXTS, MINORITY_CANNOT_ELECT, SOMEBODY_LEADS)
+SAFETY, LIVENESS, SANITY = "safety", "liveness", "sanity"
 LIVENESS_KIND_NAMES = frozenset(kind.value for kind in LIVENESS_KINDS)
 REACHABLE = PropertyKind.REACHABLE.value
 
@@ -47,14 +36,14 @@ def list_property_results(evidence: Evidence) -> tuple[PropertyRow, ...]:
         *(name for item in evidence.believed for name in item.properties),
         *(item.property for item in evidence.refuted if item.property),
     }
-    standard = [name for name in TEXTS if name in known and name not in declared]
+    standard = [name for name in STANDARD_NAMES if name in known and name not in declared]
     standard.sort(key=lambda name: name == FAILURE)  # the runtime error check comes last
     return tuple(_build_result(evidence, name, declared.get(name)) for name in (*standard, *declared))
 
 
 def group_properties(properties: Iterable[PropertyRow]) -> dict[str, list[PropertyRow]]:
-    """Group properties into safety, liveness and sanity checks, by heading. Empty groups are omitted."""
-    groups: dict[str, list[PropertyRow]] = {heading: [] for heading in HEADINGS.values()}
+    """Group properties into safety, liveness and sanity checks. Empty groups are omitted."""
+    groups: dict[str, list[PropertyRow]] = {SAFETY: [], LIVENESS: [], SANITY: []}
     for result in properties:
         if result.kind == STANDARD:
             group = SANITY if result.name in (FAILURE, SOMEBODY_LEADS) else SAFETY
@@ -65,27 +54,22 @@ def group_properties(properties: Iterable[PropertyRow]) -> dict[str, list[Proper
                 group = SANITY
             else:
                 group = SAFETY
-        groups[HEADINGS[group]].append(result)
-    return {heading: members for heading, members in groups.items() if members}
-
-
-def title_of(result: PropertyRow) -> str:
-    """Return the name to show for a property. `failure` would read as if a failure had been proved."""
-    return TITLES.get(result.name, result.name) if result.kind == STANDARD else result.name
+        groups[group].append(result)
+    return {group: members for group, members in groups.items() if members}
 
 
 def _build_result(evidence: Evidence, name: str, declared: Property | None) -> PropertyRow:
     answer, where, remarks = _determine_verdict(evidence, name)
     if declared is not None and declared.without:
-        remarks.insert(0, f"assuming no {join_words(sorted(kind.value for kind in declared.without), 'or')}")
+        remarks.insert(0, state("remark.stated_without", faults=tuple(sorted(kind.value for kind in declared.without))))
     return PropertyRow(
         name=name,
         kind=declared.kind.value if declared is not None else STANDARD,
-        formula=TEXTS[name] if declared is None else format_formula(declared),
+        formula=state(f"standard.{name}") if declared is None else format_formula(declared),
         called="" if declared is None else declared.description,
         answer=answer,
         where=where,
-        remark="; ".join(remarks),
+        remark=join_statements("semicolons", remarks),
     )
 
 
@@ -114,8 +98,8 @@ class _PropertyVerdict(NamedTuple):
     """A property's result, and the sizes to which it applies."""
 
     result: str
-    sizes: str
-    remarks: list[str]
+    sizes: Text
+    remarks: list[Statement]
 
 
 def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
@@ -131,7 +115,7 @@ def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
         return _PropertyVerdict(
             PROVED,
             describe_recovery_sizes(protocol, recovery_sizes),
-            ["the goal can be reached; there is no deadline"],
+            [state("remark.no_deadline")],
         )
     results = [(item, outcome) for item in evidence.explorations for outcome in item.properties if outcome.name == name]
     for result in (Result.HOLDS, Result.WITNESSED, Result.NOT_WITNESSED):
@@ -139,15 +123,17 @@ def _determine_verdict(evidence: Evidence, name: str) -> _PropertyVerdict:
         if matching:
             # A witness stays valid whatever the other searches found, so it needs no caveats.
             remarks = [] if result is Result.WITNESSED else list(_list_caveats(protocol, name, matching, results))
-            return _PropertyVerdict(result.value, describe_bounded_sizes(protocol, matching, " ({})"), remarks)
+            return _PropertyVerdict(
+                result.value, describe_bounded_sizes(protocol, matching, "count.in_parentheses"), remarks
+            )
     return _PropertyVerdict(Result.UNDECIDED.value, "", [])
 
 
-def _describe_violation_scope(protocol: Protocol, refuted: RefutedProperty) -> str:
+def _describe_violation_scope(protocol: Protocol, refuted: RefutedProperty) -> Text:
     sizes = describe_sizes(protocol, [refuted.model.sizes])
     if refuted.trace is None:
         return sizes
-    return f"{sizes}, after {format_count(len(refuted.trace), 'step')}"
+    return state("remark.after_steps", sizes=sizes, steps=describe_count(len(refuted.trace), "step"))
 
 
 def _list_caveats(
@@ -155,14 +141,14 @@ def _list_caveats(
     name: str,
     matching: Sequence[Exploration],
     results: Sequence[tuple[Exploration, PropertyResult]],
-) -> Iterator[str]:
+) -> Iterator[Statement]:
     undecided = [search.model.sizes for search, result in results if result.result is Result.UNDECIDED]
     if undecided:
-        yield f"unknown for {describe_sizes(protocol, undecided)}"
+        yield state("remark.undecided", sizes=describe_sizes(protocol, undecided))
     omitted = {fault.kind.value for search in matching for fault in protocol.faults if fault not in search.model.faults}
     stated = {word for _, result in results for word in result.without}
     if omitted - stated:
-        yield f"checked without {join_words(sorted(omitted - stated))}"
+        yield state("remark.checked_without", faults=tuple(sorted(omitted - stated)))
     liveness = next((result for search in matching for result in search.liveness if result.claim.name == name), None)
     if isinstance(liveness, LeadsToResult) and str(liveness.fairness):
-        yield f"assuming fairness: {liveness.fairness.describe()}"
+        yield state("remark.fairness", declared=str(liveness.fairness), described=liveness.fairness.describe())

@@ -1,7 +1,8 @@
 """Verify a report that someone else wrote.
 
-Nothing in the file is trusted. The page must be the rendering of its embedded data, so that it shows no text that the
-data lacks, and the data must agree with a report that is computed again from the embedded spec.
+Nothing in the file is trusted. The page must be the rendering of its embedded data in a known wording, so that it shows
+no text that the data lacks. The data must agree with a report that is computed again from the embedded spec and the
+report's own list of requested sections.
 
 A report from this build must agree in every detail. Another build may explore a different number of
 states or find other examples, so those details are named as unverified if they differ. Everything else must agree."""
@@ -13,6 +14,7 @@ import binascii
 import hashlib
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Any
@@ -20,21 +22,26 @@ from typing import Any
 import msgspec
 
 from oneleader.build_id import is_this_build
+from oneleader.spec.protocol import Protocol
+from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.html import render_page
-from oneleader.tools.report.model import Report, ReportV1, StepDuration
+from oneleader.tools.report.model import FORMAT, Report, Statement, StepDuration
+from oneleader.tools.report.wording import Wording, WordingError, load_wording
 
-DATA = re.compile(r'<script type="application/json" id="(report|measured)">(.*?)</script>', re.DOTALL)
+DATA = re.compile(r'<script type="application/json" id="(report|measured|wording)">([^<]*)</script>')
+REPORT_DATA = re.compile(r'(?<=<script type="application/json" id="report">)[^<]*')
 CERTIFICATE = re.compile(r'<a download="[^"]*" href="data:application/x-xz;base64,([A-Za-z0-9+/=]*)">')
-ASSET = re.compile(r'(?:(?<=<style>\n)|(?<=<script type="module">\n)).*?(?=</style>|</script>)', re.DOTALL)
-"""The content of a style sheet or a script in a page."""
+ASSET = re.compile(
+    r'(?:(?<=<style>\n)|(?<=<script type="module">\n)|(?<= id="wording">)).*?(?=</style>|</script>)', re.DOTALL
+)
+"""The content of a style sheet, a script or the wording in a page."""
 RELEASED_ASSETS = {
     "Oneleader 0.1.0": "5bb3293dca64ec3c23000cd67e2c82af8fd5530900452ad796a3a512bffece70",
     "Oneleader 0.2.0 (build e4b88cafa32e)": "eb64f7d147102f8527d8583622ccd383707eb7f80e7f3e4aafcd0b2a44cb6b87",
 }
-"""The SHA-256 of the style sheets and the script that each release embeds in its reports."""
+"""The SHA-256 of the style sheets, the script and the wording that each release embeds in its reports."""
 MADE_BY = re.compile(r"Oneleader ([0-9]+(?:\.[0-9]+)*(?:(?:a|b|rc|\.dev)[0-9]+)?)(?: \(build [0-9a-f]{12}\))?")
 SOLVER_VERSION = re.compile(r"\b(z3|cvc5) [0-9]+(?:\.[0-9]+)*")
-SIZES_ADDED_IN_0_2 = re.compile(r"for 1 [^;]+; 2 [^;]+; (?=3 )")
 ENGINE_DEPENDENT = {
     "checks": "the search statistics",
     "proofs": "the explanations of the invariant's clauses",
@@ -44,6 +51,8 @@ ENGINE_DEPENDENT = {
     "simulated": "the simulation results",
 }
 """The fields of a report whose details depend on the engines, with their titles."""
+EXACT_COMPARISON_ROWS = 2
+"""The first rows of a comparison, the smallest quorum and the crashes tolerated, do not depend on the engines."""
 MAX_QUOTE_CHARACTERS = 160
 """The maximum number of characters to quote from a mismatch."""
 
@@ -54,35 +63,39 @@ class InvalidReportError(Exception):
 
 @dataclass(frozen=True)
 class ReceivedReport:
-    """A received report. `certificate` is empty if it has none."""
+    """A received report. `certificate` is empty if it has none, and `wording` is not to be trusted yet."""
 
     text: str
-    report: ReportV1
+    report: Report
     measured: tuple[StepDuration, ...]
     certificate: bytes
+    wording: Wording
+
+    @property
+    def version(self) -> str | None:
+        """The version of Oneleader that the report names as its author, if that is well-formed."""
+        author = MADE_BY.fullmatch(self.report.made_by)
+        return None if author is None else author[1]
 
 
 def parse_report(text: str) -> ReceivedReport:
     """Parse the data and the certificate of a report page, or raise `InvalidReportError` if that fails."""
     blocks = dict(DATA.findall(text))
-    if set(blocks) != {"report", "measured"}:
+    if not {"report", "measured"} <= set(blocks):
         raise InvalidReportError("not an HTML report written by `oneleader report`")
     attached = CERTIFICATE.search(text)
     try:
+        report = msgspec.json.decode(blocks["report"], type=Report)
+        is_current = report.format == FORMAT
         return ReceivedReport(
             text,
-            _decode_report(blocks["report"]),
+            report,
             msgspec.json.decode(blocks["measured"], type=tuple[StepDuration, ...]),
             b"" if attached is None else base64.b64decode(attached[1], validate=True),
+            msgspec.json.decode(blocks.get("wording", ""), type=Wording) if is_current else load_wording(report.format),
         )
     except (msgspec.MsgspecError, binascii.Error, RecursionError) as problem:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
-
-
-def _decode_report(data: str) -> ReportV1:
-    """Decode the data of a page. Format 1 has no `format` key."""
-    has_format = "format" in msgspec.json.decode(data, type=dict[str, msgspec.Raw])
-    return msgspec.json.decode(data, type=Report if has_format else ReportV1)
 
 
 @dataclass(frozen=True)
@@ -100,13 +113,22 @@ class VerificationResult:
     unverified: tuple[str, ...] = ()
 
 
-def compare_reports(received: ReceivedReport, made: ReportV1) -> VerificationResult:
-    """Compare a received report with the one that this build computed from the same spec, in the same format."""
+def compare_reports(received: ReceivedReport, made: Report, protocol: Protocol) -> VerificationResult:
+    """Compare a received report with the one that this build computed from `protocol`, under the author's version."""
+    try:
+        if is_this_build(received.report.made_by):
+            return _compare_within_build(received, made)
+        return _compare_across_builds(received, made, protocol)
+    except WordingError as problem:
+        return VerificationResult((str(problem),), ())
+
+
+def _compare_within_build(received: ReceivedReport, made: Report) -> VerificationResult:
     stored = received.report
-    if not is_this_build(stored.made_by):
-        return _compare_across_builds(received, made)
-    if not isinstance(stored, Report):
-        return VerificationResult((f"format: the report has format 1, which {stored.made_by} does not write",), ())
+    if stored.format != FORMAT:
+        return VerificationResult(
+            (f"format: the report has format {stored.format}, which {stored.made_by} does not write",), ()
+        )
     differing = [*_list_differences("", msgspec.to_builtins(stored), msgspec.to_builtins(made))]
     other_tools = stored.tools != made.tools
     open_ = [text for path, text in differing if other_tools and BY_TOOLS.search(path)]
@@ -118,58 +140,74 @@ def compare_reports(received: ReceivedReport, made: ReportV1) -> VerificationRes
     return VerificationResult((*edits, *wrong), tuple(open_))
 
 
-BY_TOOLS = re.compile(r"^tools|^node$|^compared\.figure$|\.fails\b")
+BY_TOOLS = re.compile(r"^tools|^node\b|^compared\.figure$|\.fails\b")
 """The fields that may differ with another version of a solver or of matplotlib."""
 
 
-def _compare_across_builds(received: ReceivedReport, computed: ReportV1) -> VerificationResult:
-    stored = received.report
-    author, this_build = MADE_BY.fullmatch(stored.made_by), MADE_BY.fullmatch(computed.made_by)
-    if author is None or this_build is None:
+def _compare_across_builds(received: ReceivedReport, computed: Report, protocol: Protocol) -> VerificationResult:
+    stored, wording = received.report, received.wording
+    if received.version is None:
         return VerificationResult((f"made_by: {_quote_value(stored.made_by)} is not a version of Oneleader",), ())
-    rendered = render_page(stored, received.certificate, received.measured)
-    differences = [*_find_edits(ASSET.sub("", received.text), ASSET.sub("", rendered))]
-    if _hash_assets(received.text) not in (_hash_assets(rendered), RELEASED_ASSETS.get(stored.made_by)):
-        differences.append(f"the page's style sheets or script are not known to be those of {stored.made_by}")
-    expected = _extract_claims(computed)
-    for claim in expected["claims"]:
-        claim["text"] = claim["text"].replace(f", Oneleader {this_build[1]}, spec", f", Oneleader {author[1]}, spec")
-    if stored.made_by == "Oneleader 0.1.0":  # it validated generated code for fewer sizes
-        for key in ("node", "rests_on"):
-            expected[key] = [SIZES_ADDED_IN_0_2.sub("for ", text) for text in expected[key]]
-    differences += [text for _, text in _list_differences("", _extract_claims(stored), expected)]
+    is_released = _hash_assets(received.text) in RELEASED_ASSETS.values()
+    # The templates of an unknown wording are never run. An earlier format's wording does not come from the page.
+    is_wording_known = is_released or wording == load_wording(stored.format)
+    wrong, unconfirmed = [*_list_unexplained_sections(stored, computed)], []
+    if is_wording_known:
+        rendered = render_page(stored, received.certificate, received.measured, wording=wording)
+        wrong += _find_edits(_strip_embedded(received.text), _strip_embedded(rendered))
+        if not is_released and _hash_assets(received.text) != _hash_assets(rendered):
+            unconfirmed.append(f"the page's style sheets or script are not known to be those of {stored.made_by}")
+        computed = wording.restrict(convert_quotations(computed, protocol) if stored.format == 1 else computed)
+    else:
+        unconfirmed.append(f"the page's wording is not known to be that of {stored.made_by}")
+    if stored.format != FORMAT:
+        computed = wording.apply(computed)
+    differences = [text for _, text in _list_differences("", _extract_claims(stored), _extract_claims(computed))]
     unverified = tuple(
         title for name, title in ENGINE_DEPENDENT.items() if getattr(stored, name) != getattr(computed, name)
     )
-    if stored.made_by in RELEASED_ASSETS or stored.standing is not computed.standing:
-        return VerificationResult(tuple(differences), (), unverified)
-    # The wording of an unknown build is unknown too, so a difference does not show that the report was edited.
-    if differences:
-        differences.insert(0, f"the report was written by {stored.made_by}, which this version does not know")
-    return VerificationResult((), tuple(differences), unverified)
+    if is_released or stored.made_by in RELEASED_ASSETS or stored.standing is not computed.standing:
+        return VerificationResult((*wrong, *unconfirmed, *differences), (), unverified)
+    # An unknown build may state other things, so a difference does not show that the report was edited.
+    if unconfirmed := [*unconfirmed, *differences]:
+        unconfirmed.insert(0, f"the report was written by {stored.made_by}, which this version does not know")
+    return VerificationResult(tuple(wrong), tuple(unconfirmed), unverified)
 
 
-def _extract_claims(report: ReportV1) -> dict[str, Any]:
+def _list_unexplained_sections(stored: Report, computed: Report) -> Iterator[str]:
+    """Yield a problem for each section that neither the report's request nor the results call for."""
+    for name, title in ENGINE_DEPENDENT.items():
+        if getattr(stored, name) and not getattr(computed, name):
+            yield f"{name}: the report includes {title}, which its own request does not explain"
+
+
+def _strip_embedded(html: str) -> str:
+    """Remove the assets, which are verified by their hash, and the data, whose keys depend on the format."""
+    return REPORT_DATA.sub("", ASSET.sub("", html))
+
+
+def _extract_claims(report: Report) -> dict[str, Any]:
     """Return the parts of a report that do not depend on the engines or on the versions of the solvers."""
-    exact = ("spec", "asked", "claims", "not_claimed", "properties", "assumptions", "left_out", "again", "certificate")
-    return {
-        **{name: msgspec.to_builtins(getattr(report, name)) for name in exact},
-        "definitions": msgspec.to_builtins(report.definitions) if isinstance(report, Report) else (),
-        "node": [SOLVER_VERSION.sub(r"\1", report.node)],
-        "rests_on": [SOLVER_VERSION.sub(r"\1", f"{fact.about}: {fact.text}") for fact in report.rests_on],
+    exact = ("spec", "asked", "claims", "not_claimed", "definitions", "properties", "assumptions", "rests_on")
+    compared = report.compared
+    claims = {
+        **{name: getattr(report, name) for name in (*exact, "left_out", "again", "certificate")},
+        "node": SOLVER_VERSION.sub(r"\1", msgspec.json.encode(report.node).decode()),
+        "runs": len(report.runs),
+        "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],
+        "simulated": report.simulated and {"failed": bool(report.simulated.wrong)},
         "checks": [
             [check.name, check.answer, [[size.sizes, size.answer] for size in check.explored]]
             for check in report.checks
         ],
         # These come from the stored certificate, so a new encoder does not change them.
         "proofs": [
-            msgspec.to_builtins(
-                [proof.without, proof.sizes, proof.obligations, [clause.formula for clause in proof.clauses]]
-            )
+            [proof.without, proof.sizes, proof.obligations, [clause.formula for clause in proof.clauses]]
             for proof in report.proofs
         ],
         "mutants": sorted([mutant.line, mutant.after, mutant.answer] for mutant in report.mistakes),
     }
+    return {name: msgspec.to_builtins(value) for name, value in claims.items()}
 
 
 def _hash_assets(html: str) -> str:
@@ -192,7 +230,7 @@ def _around(line: str, at: int) -> str:
 
 def _list_differences(path: str, stored: Any, computed: Any) -> Iterator[tuple[str, str]]:
     """Yield the path and a description of each difference between two nested values."""
-    if type(stored) is type(computed) and isinstance(stored, dict):
+    if type(stored) is type(computed) and isinstance(stored, dict) and not _is_statement(stored):
         for key in stored:
             yield from _list_differences(f"{path}.{key}" if path else key, stored[key], computed[key])
     elif type(stored) is type(computed) and isinstance(stored, list | tuple) and len(stored) == len(computed):
@@ -202,7 +240,22 @@ def _list_differences(path: str, stored: Any, computed: Any) -> Iterator[tuple[s
         yield path, f"{path}: the report says {_quote_value(stored)}, but the result is {_quote_value(computed)}"
 
 
+def _is_statement(value: Any) -> bool:
+    return isinstance(value, dict) and value.keys() == set(Statement.__struct_fields__)
+
+
+def _put_into_words(value: Any) -> Any:
+    """Replace the statements in plain data with their words, as far as this release has any."""
+    if _is_statement(value):
+        with suppress(WordingError):
+            return load_wording().format(msgspec.convert(value, Statement))
+    if isinstance(value, dict):
+        return {key: _put_into_words(part) for key, part in value.items()}
+    return [*map(_put_into_words, value)] if isinstance(value, list | tuple) else value
+
+
 def _quote_value(value: Any) -> str:
+    value = _put_into_words(value)
     text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
     return (
         f"`{text if len(text) <= MAX_QUOTE_CHARACTERS else text[:MAX_QUOTE_CHARACTERS] + '…'}`" if text else "nothing"

@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
+from oneleader.modelcheck.proof.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
-from oneleader.tools.report.archive import pack_directory
-from oneleader.tools.report.certificates import OTHER_WORLD, recheck_archive
+from oneleader.spec.typecheck import check, load
+from oneleader.tools.report.archive import pack_directory, unpack
+from oneleader.tools.report.certificates import OTHER_WORLD, _covers_spec_environment, recheck_archive
+from oneleader.tools.report.verify import parse_report
 from tests.modelcheck.proof.certificate.write_support import SPEC
+from tests.released.places import V0_2_0
+from tests.released.proofs_support import read_report
 
 
 def _silent(_: str) -> None:
@@ -30,3 +37,13 @@ def test_certificate_without_the_spec_faults_is_rejected(tmp_path: Path) -> None
         assert found.found.holds
         assert found.wrong == wrong
         assert (found.certified is None) is bool(wrong)
+
+
+def test_certificate_for_a_worse_network_covers_safety_but_not_recovery(tmp_path: Path) -> None:
+    protocol = load(V0_2_0 / "fifo.elect")[0]
+    content = parse_report(read_report("fifo", V0_2_0)).certificate
+    claimed = read_manifest(unpack(content, tmp_path))
+    assert claimed.network != protocol.network
+    assert _covers_spec_environment(claimed, protocol)
+    manifest = structs.replace(claimed.manifest, recovery=(RecoveryProof(CAN_ELECT, 3, ()),))
+    assert not _covers_spec_environment(replace(claimed, manifest=manifest), protocol)

@@ -12,11 +12,21 @@ from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProo
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
-from oneleader.tools.report.claims import build_claims, list_exclusions
+from oneleader.tools.report import claims, phrases
 from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.model import ClaimStatus
-from oneleader.tools.report.phrases import FAULTS, describe_bounded_sizes, describe_environment
+from oneleader.tools.report.wording import load_wording
 from tests.tools.report.made import HOLDS, LEADS, LEASE, RAFT, RING, explored, proved, verdict, without
+
+
+def in_words(function):
+    return lambda *arguments, **options: load_wording().apply(function(*arguments, **options))
+
+
+build_claims, list_exclusions = in_words(claims.build_claims), in_words(claims.list_exclusions)
+describe_environment = in_words(phrases.describe_environment)
+describe_bounded_sizes = in_words(phrases.describe_bounded_sizes)
+FAULTS = {kind: in_words(phrases.name_fault)(kind) for kind in FaultKind}
 
 
 def first(evidence: Evidence) -> tuple[ClaimStatus, str]:

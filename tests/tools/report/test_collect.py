@@ -10,6 +10,7 @@ from oneleader.tools.report.build import report_of
 from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.model import ClaimStatus, Report
 from oneleader.tools.report.optional_sections import Extras
+from oneleader.tools.report.wording import load_wording
 
 NOBODY = """protocol idle
 process node:
@@ -26,7 +27,8 @@ check large: 3 nodes
 
 def reported(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
-    return report_of(collect_inputs(protocol, False, lambda *_: None, Extras, 1, lambda _: None), frozenset(), {}, "1")
+    inputs = collect_inputs(protocol, False, lambda *_: None, Extras, 1, lambda _: None)
+    return load_wording().apply(report_of(inputs, frozenset(), {}, "1"))
 
 
 @pytest.mark.usefixtures("quickly_compiled")

@@ -1,4 +1,4 @@
-"""Files in the current formats keep verifying, so rewording one without a new format number fails here.
+"""Files in earlier formats keep verifying.
 
 `formats/` holds a certificate of version 3 and a report of format 2, from `prove --sizes 2 --out` and `report`. The
 report is stored without its style sheets and script, which may change within a format. It also holds format 1 reports
@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from oneleader.build_id import describe_build
 from oneleader.tools.report.html import render_page
-from oneleader.tools.report.model import Fact, Report
+from oneleader.tools.report.model import Fact
 from oneleader.tools.report.properties import group_properties
 from oneleader.tools.report.verify import ASSET, parse_report
 from tests.modelcheck.proof.certificate.write_support import changed
@@ -72,19 +72,18 @@ def test_report_defines_its_terms_and_groups_its_properties(html: str) -> None:
     assert visible.index("<dt>Quorum</dt>") < visible.index("<table")
     assert "failure" not in visible
     groups = {
-        heading.partition(":")[0]: {found.name for found in members}
-        for heading, members in group_properties(stored.report.properties).items()
+        group: {found.name for found in members}
+        for group, members in group_properties(stored.report.properties).items()
     }
     assert groups == {
-        "Safety": {"one_leader_per_token", "token_never_goes_backwards", "term_never_decreases"},
-        "Liveness": {"has_a_leader"},
-        "Sanity checks": {"failure", "somebody leads"},
+        "safety": {"one_leader_per_token", "token_never_goes_backwards", "term_never_decreases"},
+        "liveness": {"has_a_leader"},
+        "sanity": {"failure", "somebody leads"},
     }
 
 
 def test_report_with_a_forged_definition_is_not_accepted(html: str, tmp_path: Path) -> None:
     stored = parse_report(html)
-    assert isinstance(stored.report, Report)
     forged = replace(stored.report, definitions=(Fact(about="Term", text="Any moment in time."),))
     status, output = check_report(render_page(forged, stored.certificate, stored.measured), tmp_path)
     assert status != 0

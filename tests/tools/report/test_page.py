@@ -8,6 +8,7 @@ from html.parser import HTMLParser
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -15,9 +16,26 @@ from oneleader.tools.report.build import report_of
 from oneleader.tools.report.collect import collect_inputs
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import escape_text, format_inline_code, render_markdown
-from oneleader.tools.report.model import Attachment, Claim, ClaimStatus, Report, StepDuration
+from oneleader.tools.report.model import (
+    Attachment,
+    Claim,
+    ClaimStatus,
+    ComparisonSection,
+    Report,
+    Row,
+    SimulationSection,
+    StepDuration,
+)
 from oneleader.tools.report.optional_sections import Extras
-from oneleader.tools.report.verify import ENGINE_DEPENDENT, InvalidReportError, compare_reports, parse_report
+from oneleader.tools.report.verify import (
+    ENGINE_DEPENDENT,
+    RELEASED_ASSETS,
+    InvalidReportError,
+    _hash_assets,
+    compare_reports,
+    parse_report,
+)
+from oneleader.tools.report.wording import load_wording
 
 HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)> `*_|&lt; @all \N{RIGHT-TO-LEFT OVERRIDE}"
 SPEC = f'''# {HOSTILE}
@@ -37,13 +55,13 @@ safety calm "{HOSTILE}": leads or not leads
 
 check small: 2 nodes
 '''
+PROTOCOL = check(Source(f"{HOSTILE}.elect", SPEC))[0]
 MEASURED = (StepDuration(what=HOSTILE, seconds=1.5),)
 
 
 @pytest.fixture(scope="module")
 def report(quickly_compiled: None) -> Report:
-    protocol = check(Source(f"{HOSTILE}.elect", SPEC))[0]
-    found = collect_inputs(protocol, False, lambda *_: None, Extras, 1, lambda _: None)
+    found = collect_inputs(PROTOCOL, False, lambda *_: None, Extras, 1, lambda _: None)
     return report_of(found, frozenset(), {"comparison": HOSTILE}, "1.2.3")
 
 
@@ -74,7 +92,7 @@ def test_html_report_escapes_spec_text(report: Report) -> None:
     made = render_page(report, b"", MEASURED)
     read = Tags()
     read.feed(made)
-    assert read.tags.count("script") == 3
+    assert read.tags.count("script") == 4
     assert "img" not in read.tags
     assert not [name for name in read.attributes if name.startswith("on")]
     assert read.text.count("onerror=alert(2)") > 5
@@ -122,7 +140,7 @@ def test_timings_appear_only_at_end_of_page(report: Report) -> None:
 def test_unmodified_page_round_trips_and_verifies(attached: Report) -> None:
     found = parse_report(render_page(attached, b"certificate", MEASURED))
     assert (found.report, found.certificate, found.measured) == (attached, b"certificate", MEASURED)
-    doubts = compare_reports(found, attached)
+    doubts = compare_reports(found, attached, PROTOCOL)
     assert not doubts.wrong
     assert not doubts.open
 
@@ -143,14 +161,14 @@ def test_edited_page_is_detected(report: Report, before: str, after: str) -> Non
     made = render_page(report, b"", MEASURED)
     edited = made.replace(before, after, 1)
     assert edited != made
-    wrong = compare_reports(parse_report(edited), report).wrong
+    wrong = compare_reports(parse_report(edited), report, PROTOCOL).wrong
     assert len(wrong) == 1
     assert "of the page says" in wrong[0]
 
 
 def forged(change: Callable[[Report], Report], report: Report) -> tuple[str, ...]:
     """What is found wrong with a page that was made of changed data."""
-    return compare_reports(parse_report(render_page(change(report), b"", ())), report).wrong
+    return compare_reports(parse_report(render_page(change(report), b"", ())), report, PROTOCOL).wrong
 
 
 def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
@@ -164,15 +182,15 @@ def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
 
 
 def test_report_from_another_build_is_accepted_if_its_claims_agree(report: Report) -> None:
-    other = msgspec.structs.replace(report, made_by="Oneleader 1.2.3", runs=())
-    doubts = compare_reports(parse_report(render_page(other, b"", ())), report)
+    other = msgspec.structs.replace(report, made_by="Oneleader 1.2.3", runs=(replace(report.runs[0], chart=""),))
+    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, PROTOCOL)
     assert (doubts.wrong, doubts.open) == ((), ())
     assert doubts.unverified == (ENGINE_DEPENDENT["runs"],)
 
 
 def test_unknown_build_report_with_other_wording_is_not_confirmed(report: Report) -> None:
     other = msgspec.structs.replace(report, made_by="Oneleader 9.9", not_claimed=())
-    doubts = compare_reports(parse_report(render_page(other, b"", ())), report)
+    doubts = compare_reports(parse_report(render_page(other, b"", ())), report, PROTOCOL)
     assert not doubts.wrong
     assert "Oneleader 9.9" in doubts.open[0]
 
@@ -180,6 +198,49 @@ def test_unknown_build_report_with_other_wording_is_not_confirmed(report: Report
 def test_report_from_an_unknown_build_is_rejected_if_its_verdict_differs(report: Report) -> None:
     claim = Claim(standing=ClaimStatus.PROVED, text=report.claims[0].text)
     assert forged(lambda one: msgspec.structs.replace(one, made_by="Oneleader 9.9", claims=(claim,)), report)
+
+
+TOLERATED = Row(title="crashes tolerated", figures=("2",), intervals=("",))
+ADDED_SECTIONS = {
+    "compared": ComparisonSection(columns=("4 nodes",), rows=(TOLERATED,), remarks=(), notes=(), figure=""),
+    "simulated": SimulationSection(summary=("No run failed.",), wrong=""),
+}
+
+
+@pytest.mark.parametrize("section", ADDED_SECTIONS)
+def test_section_that_was_not_requested_is_rejected(report: Report, section: str) -> None:
+    wrong = forged(lambda one: replace(one, made_by="Oneleader 1.2.3", **{section: ADDED_SECTIONS[section]}), report)
+    assert [line.partition(":")[0] for line in wrong] == [section]
+
+
+def test_tolerated_crashes_are_compared_across_builds(report: Report) -> None:
+    stated = ADDED_SECTIONS["compared"]
+    page = render_page(replace(report, made_by="Oneleader 1.2.3", compared=stated), b"", ())
+    computed = replace(report, compared=replace(stated, rows=(replace(TOLERATED, figures=("1",)),)))
+    assert compare_reports(parse_report(page), computed, PROTOCOL).open[1].startswith("compared")
+
+
+def test_reworded_report_is_confirmed_only_if_its_wording_was_released(report: Report, monkeypatch) -> None:
+    phrases = load_wording().phrases | {"violation.one_leader_per_token": "split brain is possible"}
+    wording = replace(load_wording(), phrases=phrases, page=load_wording().page.replace("Not claimed", "Limits"))
+    page = render_page(replace(report, made_by="Oneleader 1.2.3"), b"", (), wording=wording)
+    assert compare_reports(parse_report(page), report, PROTOCOL).open
+    monkeypatch.setitem(RELEASED_ASSETS, "Oneleader 1.2.3", _hash_assets(page))
+    result = compare_reports(parse_report(page), report, PROTOCOL)
+    assert (result.wrong, result.open) == ((), ())
+    assert compare_reports(parse_report(page.replace("is possible", "is impossible", 1)), report, PROTOCOL).wrong
+
+
+def test_template_in_a_received_page_is_not_run(report: Report) -> None:
+    page = render_page(replace(report, made_by="Oneleader 1.2.3"), b"", ())
+    edited = page.replace('"page":"', '"page":"{{ 1 // 0 }}')
+    assert edited != page
+    assert compare_reports(parse_report(edited), report, PROTOCOL).open
+
+
+def test_unknown_statement_is_rejected(report: Report) -> None:
+    page = render_page(report, b"", ()).replace('"kind":"claim.stamped"', '"kind":"claim.invented"')
+    assert compare_reports(parse_report(page), report, PROTOCOL).wrong
 
 
 @pytest.mark.parametrize("damage", ["", "<html></html>", '"made_by":1', "base64"])
