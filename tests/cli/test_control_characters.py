@@ -88,7 +88,7 @@ def test_saved_trace_can_be_turned_into_a_page(tmp_path: Path) -> None:
     assert run(tmp_path, "explore", NAME, "trace.json", "--save", "page.html")[0] == 0
     page = (tmp_path / "page.html").read_text(encoding="utf-8")
     assert not set(page) & set(CONTROLS)
-    data = re.search(r'<script type="application/json" id="run">(.*?)</script>', page)
+    data = re.search(r'<script type="application/json" id="saved-run">(.*?)</script>', page)
     assert data is not None
     assert json.loads(data[1])["text"] == write_spec("violated")
 

@@ -15,6 +15,7 @@ from playwright import sync_api
 
 from tests.modelcheck.trace_validation.runs import simulated
 from tests.paths import PYTHONPATH, ROOT
+from tests.support.commands import run_cli
 from tests.support.tools import find_chromium
 
 COMMAND = (sys.executable, "-m", "oneleader", "explore")
@@ -58,8 +59,8 @@ def explored(tmp_path: Path) -> Iterator[object]:
             assert process.wait(30) in (0, 130)
 
 
-def opened(browser: sync_api.Browser, address: str, **more: object) -> sync_api.Page:
-    page = browser.new_context(viewport={"width": 1280, "height": 800}, **more).new_page()
+def opened(browser: sync_api.Browser, address: str, width: int = 1280, **more: object) -> sync_api.Page:
+    page = browser.new_context(viewport={"width": width, "height": 800}, **more).new_page()
     page.set_default_timeout(PATIENCE)
     page.wrong = []
     page.on("pageerror", lambda problem: page.wrong.append(str(problem)))
@@ -130,6 +131,19 @@ def test_explorer_escapes_html_in_specs(browser: sync_api.Browser, explored: obj
     alone.locator(".claim.false", has_text="one_leader_per_token").wait_for()
     assert alone.locator("img, .claims script").count() == 0
     assert page.wrong == alone.wrong == []
+
+
+@pytest.mark.external("chromium")
+@pytest.mark.parametrize("width", [390, 1440])
+def test_saved_page_starts_with_the_run_and_hides_its_data(browser, width, tmp_path):
+    saved = tmp_path / "saved.html"
+    run_cli("explore", "vote_forgotten", "--save", saved)
+    page = opened(browser, saved.as_uri(), width)
+    position = page.get_by_text("0 of 7").bounding_box()
+    assert 0 <= position["y"] < page.viewport_size["height"]
+    assert [script.is_visible() for script in page.locator("script").all()] == [False, False]
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+    assert page.wrong == []
 
 
 @pytest.mark.external("chromium")

@@ -54,7 +54,7 @@ style-src 'unsafe-inline'">
 {style}</style>
 </head>
 <body class="saved">
-<script type="application/json" id="run">{data}</script>
+<script type="application/json" id="saved-run">{data}</script>
 <script type="module">
 {script}</script>
 </body>

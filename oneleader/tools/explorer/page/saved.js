@@ -2,7 +2,7 @@
 import { make } from "./elements.js";
 import { whole } from "./whole.js";
 
-const run = JSON.parse(document.getElementById("run").textContent);
+const run = JSON.parse(document.getElementById("saved-run").textContent);
 const ending = run.ending;
 
 document.body.append(make("header", {},
