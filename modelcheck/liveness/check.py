@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
 from oneleader.modelcheck.checkpoint.result_cache import compute_cached, is_keeping
 from oneleader.modelcheck.checkpoint.serialization import digest
@@ -15,7 +16,7 @@ from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedRespon
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
 from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, LeadsToResult
-from oneleader.modelcheck.liveness.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.model_preparation import prepare_model, select_leads_to_reductions
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError, report_graph_progress
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof, watch_of
 from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
@@ -177,14 +178,14 @@ def _check_property(
     if claim.kind is PropertyKind.STAYS and claim.quorum_of is None:
         from oneleader.modelcheck.liveness.stabilization import check_stabilization
 
-        return check_stabilization(model, claim, limits, native=native)
+        return check_stabilization(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.STAYS:
         from oneleader.modelcheck.liveness.stays import check_stays
 
         return check_stays(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.RECOVERS:
         return check_recovers(model, claim, limits, reductions, native=native)
-    return check_leads_to_property(model, claim, limits, native=native)
+    return check_leads_to_property(model, claim, limits, reductions, native=native)
 
 
 def _make_interrupted_result(claim: Property) -> Future:
@@ -197,7 +198,9 @@ def _make_interrupted_result(claim: Property) -> Future:
     return LeadsToResult(claim, NOTHING, None, "", stopped=Status.CANCELLED)
 
 
-def check_leads_to_property(model: Model, claim: Property, limits: Limits, *, native: bool) -> LeadsToResult:
+def check_leads_to_property(
+    model: Model, claim: Property, limits: Limits, wanted: frozenset[str] = ALL, *, native: bool
+) -> LeadsToResult:
     """Check a `leads_to` property natively if possible, and otherwise with the reference semantics."""
     fairness = model.protocol.fairness or NOTHING
     if native:
@@ -205,7 +208,7 @@ def check_leads_to_property(model: Model, claim: Property, limits: Limits, *, na
         from oneleader.modelcheck.liveness.leads_to import check_leads_to
 
         try:
-            return check_leads_to(model, claim, limits)
+            return check_leads_to(model, claim, limits, kept=select_leads_to_reductions(wanted))
         except SearchStoppedError as stop:
             return LeadsToResult(claim, fairness, None, "", engine="native", stopped=stop.status)
         except MemoryError:

@@ -32,7 +32,6 @@ from itertools import islice
 
 import numpy as np
 
-from oneleader.modelcheck.analysis.reductions import SYMMETRY
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal, find_blocked_states, map_seeds
@@ -203,7 +202,7 @@ def _search(
     start_time = time.monotonic()
     fairness = model.protocol.fairness or NOTHING
     whole = prepare_leads_to_model(model, claim, more)
-    reductions = compute_liveness_reductions(whole, kept | {SYMMETRY}, limits)
+    reductions = compute_liveness_reductions(whole, kept, limits)
     of = compile_with_goals(whole, goals_of(claim), reductions, model.protocol)
     levelling = leaving and not is_read(whole, of.explorer.reductions.epochs)
     layout, clocks = of.explorer.emitted.layout, whole.protocol.clocks

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
-from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED
+from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Apply, Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
@@ -20,8 +20,14 @@ from oneleader.spec.protocol import Apply, Bound, Fault, FaultKind, LeaderQuanti
 EXTRA_LINK_CAPACITY = 1
 """The amount by which link bounds are raised for a `leads_to` after faults stop."""
 
-LEADS_TO_REDUCTIONS = frozenset((DEAD_MESSAGES, ALWAYS_ARMED, REBASED))
-"""The reductions that preserve the label of each step, to which fairness assumptions refer."""
+LEADS_TO_REDUCTIONS = frozenset((DEAD_MESSAGES, ALWAYS_ARMED, REBASED, SYMMETRY))
+"""The reductions that preserve the label of each step, to which fairness assumptions refer. Symmetry does not, so it
+is used only before the infinite part of a run."""
+
+
+def select_leads_to_reductions(wanted: frozenset[str]) -> frozenset[str]:
+    """Return the reductions for a `leads_to`. Rebasing is always on, because it defines the meaning of the bounds."""
+    return LEADS_TO_REDUCTIONS & (wanted | {REBASED})
 
 
 def prepare_model(model: Model, claim: Property, more: int, *, may_be_down: bool = False) -> Model:

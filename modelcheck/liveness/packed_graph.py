@@ -10,10 +10,10 @@ from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_
 from dataclasses import field
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import SYMMETRY, Reductions, compute_reductions
+from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.checkpoint import attach, is_taped
-from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS, prepare_leads_to_model
+from oneleader.modelcheck.liveness.model_preparation import prepare_leads_to_model, select_leads_to_reductions
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
@@ -108,13 +108,13 @@ def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits:
     return take_prepared(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
 
 
-def precompile_leads_to(model: Model, claim: Property) -> None:
+def precompile_leads_to(model: Model, claim: Property, wanted: frozenset[str]) -> None:
     """Run the analyses for the first search of a `leads_to` without a time limit, and start an optimized build.
 
     Raises CompilerNotFoundError or UnsupportedModelError.
     """
     prepared = prepare_leads_to_model(model, claim)
-    request = prepared, LEADS_TO_REDUCTIONS | {SYMMETRY}, 0.0
+    request = prepared, select_leads_to_reductions(wanted), 0.0
     reductions = prepare(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
     precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program)
 

@@ -23,7 +23,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY
+from oneleader.modelcheck.analysis.reductions import ALL, ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import reference_stays as reference
 from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
@@ -67,7 +67,9 @@ from oneleader.spec.protocol import OnInput, Property
 from oneleader.spec.time_assumptions import describe_timing
 
 
-def check_stabilization(model: Model, claim: Property, limits: Limits, *, native: bool = True) -> StaysResult:
+def check_stabilization(
+    model: Model, claim: Property, limits: Limits, wanted: frozenset[str] = ALL, *, native: bool = True
+) -> StaysResult:
     """Check a `stays` without a quorum, in a model that was explored within its bounds without a violation."""
     start_time = time.monotonic()
     best: StaysResult | None = None
@@ -79,7 +81,7 @@ def check_stabilization(model: Model, claim: Property, limits: Limits, *, native
             else prepare_model(model, claim, more)
         )
         within = replace(limits, seconds=left)
-        result = _check_natively(model, whole, claim, within) if native else None
+        result = _check_natively(model, whole, claim, within, wanted) if native else None
         result = result or _check_with_reference(whole, claim, within)
         if best is None or result.stopped is None or result.stopped is Status.CANCELLED:
             clocks = whole.protocol.clocks
@@ -92,10 +94,12 @@ def check_stabilization(model: Model, claim: Property, limits: Limits, *, native
     return replace(best, seconds=time.monotonic() - start_time)
 
 
-def _check_natively(model: Model, prepared: Model, claim: Property, limits: Limits) -> StaysResult | None:
+def _check_natively(
+    model: Model, prepared: Model, claim: Property, limits: Limits, wanted: frozenset[str]
+) -> StaysResult | None:
     """Check the property with the native engine, or return None if the model cannot be compiled."""
     (asked,) = prepared.protocol.properties
-    kept = frozenset((ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY))
+    kept = wanted & {ALWAYS_ARMED, DEAD_MESSAGES, SYMMETRY}
     try:
         of = compile_with_goals(prepared, goals_of(asked), compute_liveness_reductions(prepared, kept, limits))
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError):

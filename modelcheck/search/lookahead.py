@@ -54,7 +54,7 @@ def _plan_builds(
             yield partial(_precompile_size, other, choice)
         for claim in liveness_properties(other):
             if claim.kind is PropertyKind.LEADS_TO and steps >= LONG_LIVENESS_STEPS:
-                yield partial(precompile_leads_to, other, claim)
+                yield partial(precompile_leads_to, other, claim, choice.reductions)
 
 
 def _precompile_size(model: Model, choice: Choice) -> None:
