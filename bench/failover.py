@@ -26,13 +26,13 @@ from random import Random
 
 from bench.failover_tables import OURS, Results, evaluate_goals, headline, shown
 from bench.measure import describe_machine
-from bench.members import NoLeaderError, System, Timers, etcd, etcd_version, oneleader, start_cluster
+from bench.members import DEFAULT_TIMERS, NoLeaderError, System, Timers, etcd, etcd_version, oneleader, start_cluster
 from bench.tables import document
 from bench.trials import ALONE, CUT_OFF, END, FLAP, KILL, STOP, Trial, flap_links, run_trial, start_proxies
 from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.failover"
-TIMERS = (Timers(150, 300, 50), Timers(50, 100, 15))
+TIMERS = (DEFAULT_TIMERS, Timers(50, 100, 15))
 """In milliseconds. The heartbeat interval must be less than half of the shortest election timeout.
 
 Otherwise a single lost message triggers an election.

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.measure import ROOT
+from oneleader.generated.production.node import PROCESS
 
 PACKAGE = "oneleader.generated.production"
 STATUS_REQUEST = b"GET /status HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -50,6 +51,13 @@ class Timers(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.shortest}-{self.longest}/{self.heartbeat}"
+
+
+DEFAULT_TIMERS = Timers(
+    round(1000 * PROCESS.timers["election"].shortest),
+    round(1000 * PROCESS.timers["election"].longest),
+    round(1000 * PROCESS.timers["heartbeat"].shortest),
+)
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench import growth, sampling, saved
+from bench import growth, readme, sampling, saved
 from bench.tables import HEADLINES, RESULTS, document, read_block
 
 WITH_HEADLINE = ("explorer", "proofs", "failover", "broken_links", "reduction")
@@ -19,6 +19,10 @@ def test_results_pages_match_saved_results(name: str) -> None:
     assert _shown(RESULTS / f"{name}.md", bench.COMMAND) == bench.shown(saved).strip("\n")
     if name in WITH_HEADLINE:
         assert _shown(HEADLINES, bench.COMMAND) == bench.headline(saved).strip("\n")
+
+
+def test_readme_matches_saved_results() -> None:
+    assert _shown(readme.README, readme.COMMAND) == readme.format_figures().strip("\n"), f"run {readme.COMMAND}"
 
 
 def test_sampling_page_matches_saved_results() -> None:

@@ -22,7 +22,7 @@ from tests.paths import PYTHONPATH, ROOT
 COMMANDS = sorted(path.stem for path in (ROOT / "bench").glob("*.py") if "__main__" in path.read_text("utf-8"))
 SUBPROCESSES = {"search": "explorer", "proof_parts": "proofs", "lease_service": "lease_failover"}
 """Modules that are not benchmarks, each with a benchmark that runs it as a child process."""
-BENCHMARKS = [name for name in COMMANDS if name not in SUBPROCESSES]
+BENCHMARKS = [name for name in COMMANDS if name not in (*SUBPROCESSES, "readme")]  # `readme` measures nothing
 FAST = {"intervals", "kept", "lateness", "lease_ratio", "simulation", "traces"}
 TIMEOUT_SECONDS = 600
 
