@@ -1,6 +1,7 @@
 """The proofs, the recommendation and the zones of `oneleader compare`."""
 
 import json
+import re
 from itertools import combinations
 
 import pytest
@@ -72,6 +73,19 @@ def test_leader_in_distant_zone_writes_slowly(raft):
     near, _, far = (zone["write"]["mean"]["value"] for zone in raft.to_json()["placements"][0]["zones"])
     assert 0.002 < near < 0.006
     assert 0.030 < far < 0.034
+
+
+def test_recommendation_names_only_placements_that_tolerate_any_zone(raft):
+    assert re.findall(r"\d(?:,\d)+", raft.to_json()["recommendation"]) == ["1,1,1", "2,2,1"]
+
+
+def test_two_zones_are_simulated_with_their_round_trip_and_not_recommended():
+    arguments = {"zones": [(2, 1), (1, 1)], "zone_round_trips": ["60 ms"], "nodes": [4], "prove": False}
+    result = api.compare(api.load("raft"), **arguments, **QUICK | {"trials": 60})
+    assert_golden(ROOT / "tests" / "cli" / "golden" / "compare_two_zones.txt", result.to_text())
+    found = result.to_json()
+    (local,) = [size["election"] for size in found["sizes"] if size["nodes"] == 3]
+    assert found["placements"][0]["election"]["median"]["value"] > local["median"]["value"] + 0.03
 
 
 def test_tolerance_does_not_depend_on_messages_of_crashed_nodes():

@@ -20,10 +20,10 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.modelcheck.search import verdict
+from oneleader.tools.compare.advice import recommend
 from oneleader.tools.compare.commentary import build_commentary
 from oneleader.tools.compare.quorums import Quorum
 from oneleader.tools.compare.result import Assumptions, Comparison, SizeResult
-from oneleader.tools.compare.summary import recommend
 from oneleader.tools.compare.tolerance import Tolerance
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes
@@ -219,6 +219,10 @@ class PlacementPart(Part):
         list[Seconds], with_description("The round-trip time for each pair of zones: 1-2, 1-3, ..., 2-3, ...")
     ]
     availability: AvailabilityPart
+    election: Annotated[
+        ElectionPart | None,
+        with_description("Failover with the round trips between zones; null if the simulation had no stable leader."),
+    ]
 
 
 class ComparisonFile(Part):
@@ -238,7 +242,9 @@ class ComparisonFile(Part):
     assumptions: AssumptionsPart
     sizes: Annotated[list[SizePart], msgspec.Meta(min_length=1, description="In the order requested.")]
     words: Annotated[list[str], with_description("Warnings and comparisons between the sizes, as sentences.")]
-    recommendation: Annotated[str | None, with_description("Advice on the cluster size, if the results support any.")]
+    recommendation: Annotated[
+        str | None, with_description("Advice on the cluster size or the placement, if the results support any.")
+    ]
     any_number: Annotated[
         str | None,
         with_description(
@@ -278,6 +284,7 @@ def _convert_placement(placement: Placement) -> PlacementPart:
         zone_availability=placement.layout.uptime,
         round_trips=list(placement.layout.round_trips),
         availability=AvailabilityPart(placement.availability.least, placement.availability.most),
+        election=None if placement.elections is None else _convert_elections(placement.elections),
     )
 
 

@@ -45,7 +45,14 @@ def build_commentary(comparison: Comparison) -> tuple[str, ...]:
 
 
 def list_warnings(comparison: Comparison) -> list[str]:
-    return [line for size in comparison.of_sizes for line in _list_size_warnings(comparison.protocol, size)]
+    return [
+        *(line for size in comparison.of_sizes for line in _list_size_warnings(comparison.protocol, size)),
+        *(
+            f"zones {placement.layout}: failover was not measured: {placement.problem}"
+            for placement in comparison.placements
+            if placement.problem
+        ),
+    ]
 
 
 def _list_size_warnings(protocol: Protocol, size: SizeResult) -> Iterator[str]:

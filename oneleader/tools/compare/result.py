@@ -82,3 +82,7 @@ class Comparison:
     placements: tuple[Placement, ...] = ()
     any_number_goal: str | None = None
     """The election goal that is proved for any number of nodes, if there is one."""
+
+    def get_size(self, placement: Placement) -> SizeResult:
+        """Return the results for the placement's number of nodes, which do not depend on zones."""
+        return next(size for size in self.of_sizes if size.nodes == sum(placement.layout.counts))

@@ -77,6 +77,18 @@ def run_comparison(
             n: work(plan_tasks(_name_sizes(protocol, n), assumptions.world, assumptions.timers, assumptions.plan))
             for n in nodes
         }
+        failovers_only = replace(assumptions.plan, stretches=0)
+        pending_layouts = [
+            work(
+                plan_tasks(
+                    _name_sizes(protocol, sum(layout.counts)),
+                    layout.spread(assumptions.world),
+                    assumptions.timers,
+                    failovers_only,
+                )
+            )
+            for layout in request.layouts
+        ]
 
         @cache
         def collect_trials(size: int) -> SimulationResult:
@@ -92,12 +104,17 @@ def run_comparison(
             for n in nodes
         ]
         any_number_goal = next((proof.goal for proof in proofs.recovery if proof.size is None), None)
-        comparison = Comparison(protocol, assumptions, tuple(sizes), 0.0, (), any_number_goal)
-        on_tolerance(comparison)
         placements = tuple(
             _place(sizes[nodes.index(sum(layout.counts))], layout, assumptions) for layout in request.layouts
         )
+        comparison = Comparison(protocol, assumptions, tuple(sizes), 0.0, placements, any_number_goal)
+        on_tolerance(comparison)
         complete = tuple(_add_trials(size, collect_trials(size.nodes)) for size in sizes)
+        simulations = [aggregate_results(results, failovers_only) for results in pending_layouts]
+        placements = tuple(
+            replace(placement, elections=trials.elections, problem=trials.problem)
+            for placement, trials in zip(placements, simulations, strict=True)
+        )
     return replace(comparison, of_sizes=complete, placements=placements, seconds=time.monotonic() - start_time)
 
 

@@ -5,17 +5,19 @@ The table has two parts, so that the fault tolerance can be printed while the si
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.tools.compare.advice import describe_safety, recommend
 from oneleader.tools.compare.as_table import NOTHING, wrap
 from oneleader.tools.compare.commentary import list_warnings
 from oneleader.tools.compare.number_format import (
     format_availability,
-    format_count,
+    format_confidence_interval,
     format_crashes,
     format_size,
     format_time,
@@ -23,15 +25,45 @@ from oneleader.tools.compare.number_format import (
 )
 from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
 from oneleader.tools.compare.tolerance import SURVIVED
-from oneleader.tools.compare.zones import Placement
+from oneleader.tools.compare.trials import Elections
+from oneleader.tools.compare.zones import Layout, Placement, Zone
 
 TITLE_WIDTH = 23
-MIN_COLUMN_WIDTH = 11
+MIN_COLUMN_WIDTH = 14
+TOLERATED = "tolerated"
+
+
+@dataclass(frozen=True)
+class Column:
+    """A placement, or a cluster size whose nodes are all in one place."""
+
+    title: str
+    size: SizeResult
+    placement: Placement | None
+
+    @property
+    def availability(self) -> str:
+        return format_availability((self.placement or self.size).availability)
+
+    @property
+    def elections(self) -> Elections | None:
+        return (self.placement or self.size).elections
+
+    @property
+    def zones(self) -> tuple[Zone, ...]:
+        return () if self.placement is None else self.placement.zones
+
+
+def _list_columns(comparison: Comparison) -> list[Column]:
+    """Return a column for each size that has no placement, and one for each placement."""
+    placed = [Column(f"zones {each.layout}", comparison.get_size(each), each) for each in comparison.placements]
+    unplaced = [size for size in comparison.of_sizes if all(column.size is not size for column in placed)]
+    return [*(Column(format_size(comparison.protocol, size), size, None) for size in unplaced), *placed]
 
 
 def format_tolerance(comparison: Comparison) -> Iterator[str]:
     """Yield the header and the rows that need no simulated election."""
-    protocol, sizes, assumptions = comparison.protocol, comparison.of_sizes, comparison.assumptions
+    sizes, assumptions = comparison.of_sizes, comparison.assumptions
     checked = f"checked with {assumptions.within}" if assumptions.within else "checked"
 
     def describe_evidence(is_proved: Callable[[SizeResult], bool]) -> str:
@@ -40,61 +72,114 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
             return "proved"
         return f"proved for {join_words(proved)}; otherwise {checked}" if proved else checked
 
-    rows: list[tuple[str, Callable[[SizeResult], str], str]] = [
-        (protocol.name, lambda size: format_size(protocol, size), "evidence"),
-        ("quorum", lambda size: str(size.quorum.smallest or NOTHING) if size.quorum else NOTHING, "from the spec"),
-        (
-            "failures tolerated",
-            lambda size: format_crashes(size.tolerance.largest, size.tolerance.is_exact),
-            describe_evidence(lambda size: size.tolerance.is_proved),
-        ),
-        ("safety", _describe_safety, describe_evidence(lambda size: size.proof.status == PROVED)),
-        (
-            "availability",
-            lambda size: format_availability(size.availability),
-            f"assuming {100 * assumptions.each:.10g} % node uptime",
-        ),
-        (
-            "write latency, mean",
-            lambda size: format_time(size.writes.mean.value) if size.writes else NOTHING,
-            "simulated",
-        ),
-    ]
-    for title, cell, evidence in rows:
-        yield _format_row(comparison, title, [cell(size) for size in sizes], evidence)
+    def format_row(title: str, cell: Callable[[Column], str], evidence: str) -> str:
+        return _format_row(comparison, title, cell, evidence)
+
+    tolerance = describe_evidence(lambda size: size.tolerance.is_proved)
+    uptime = f"assuming {100 * assumptions.each:.10g} % node uptime"
+    yield format_row(comparison.protocol.name, lambda column: column.title, "evidence")
+    yield format_row("quorum", _format_quorum, "from the spec")
+    yield format_row(
+        "failures tolerated",
+        lambda column: format_crashes(column.size.tolerance.largest, column.size.tolerance.is_exact),
+        tolerance,
+    )
+    if comparison.placements:
+        yield format_row("zones that can be down", lambda column: _count_zones(column, _describe_loss), tolerance)
+        yield format_row("  or cut off", lambda column: _count_zones(column, _describe_isolation), tolerance)
+        uptime += f", {100 * comparison.placements[0].layout.uptime:.10g} % per zone"
+    safety = describe_evidence(lambda size: size.proof.status == PROVED)
+    yield format_row("safety", lambda column: describe_safety(column.size), safety)
+    yield format_row("availability", lambda column: column.availability, uptime)
+    if comparison.placements:
+        yield format_row(
+            "write latency, mean", lambda column: _format_writes(column, min), "simulated, best leader zone"
+        )
+        yield format_row("", lambda column: _format_writes(column, max), "simulated, worst leader zone")
+    else:
+        yield format_row("write latency, mean", lambda column: _format_writes(column, min), "simulated")
 
 
 def format_conclusion(comparison: Comparison, width: int) -> Iterator[str]:
-    """Yield the failover rows, the zones, the warnings and the recommendation."""
-    elections = [size.elections for size in comparison.of_sizes]
-    medians = [format_time(result.median.value) if result else NOTHING for result in elections]
-    tails = [format_time(result.percentile_99.value) if result else NOTHING for result in elections]
-    evidence = f"simulated, {comparison.assumptions.plan.trials:,} trials"
-    yield _format_row(comparison, "failover time, p50", medians, evidence)
-    yield _format_row(comparison, "failover time, p99", tails, evidence)
-    if comparison.placements:
-        yield "The table above ignores zones."
-    for placement in comparison.placements:
-        yield from ("", *format_placement(placement, width))
-    paragraphs = [*(f"{warning}." for warning in list_warnings(comparison)), " ".join(_list_notes(comparison))]
+    """Yield the failover rows, the warnings and the recommendation."""
+    yield _format_row(
+        comparison,
+        "failover time, p50",
+        lambda column: format_time(column.elections.median.value) if column.elections else NOTHING,
+        f"simulated, {comparison.assumptions.plan.trials:,} trials",
+    )
+    yield _format_row(
+        comparison,
+        "failover time, p99",
+        lambda column: _format_tail(column.elections) if column.elections else NOTHING,
+        "95 % confidence interval",
+    )
+    paragraphs = [
+        *(f"{warning}." for warning in list_warnings(comparison)),
+        " ".join(_list_zone_notes(comparison)),
+        " ".join(_list_notes(comparison)),
+    ]
     for paragraph in filter(None, (*paragraphs, recommend(comparison))):
         yield from ("", *wrap(paragraph, width))
 
 
-def _format_row(comparison: Comparison, title: str, cells: Sequence[str], evidence: str) -> str:
-    protocol = comparison.protocol
-    widths = [
-        max(MIN_COLUMN_WIDTH, len(format_size(protocol, size)), len(format_availability(size.availability)))
-        for size in comparison.of_sizes
-    ]
-    columns = (cell.rjust(width) for cell, width in zip(cells, widths, strict=True))
-    return "  ".join((title.ljust(max(TITLE_WIDTH, len(protocol.name))), *columns, f" {evidence}"))
+def _format_row(comparison: Comparison, title: str, cell: Callable[[Column], str], evidence: str) -> str:
+    cells = (
+        cell(column).rjust(max(MIN_COLUMN_WIDTH, len(column.title), len(column.availability)))
+        for column in _list_columns(comparison)
+    )
+    return "  ".join((title.ljust(max(TITLE_WIDTH, len(comparison.protocol.name))), *cells, f" {evidence}"))
 
 
-def _describe_safety(size: SizeResult) -> str:
-    if size.proof.status == PROVED or size.explored.answer is Answer.HOLDS:
-        return "holds"
-    return "see below" if size.explored.answer is Answer.VIOLATED else "unknown"
+def _format_quorum(column: Column) -> str:
+    return str(column.size.quorum.smallest or NOTHING) if column.size.quorum else NOTHING
+
+
+def _format_writes(column: Column, choose: Callable[[Sequence[float]], float]) -> str:
+    results = [zone.writes for zone in column.zones] or [column.size.writes]
+    means = [writes.mean.value for writes in results if writes is not None]
+    return format_time(choose(means)) if means else NOTHING
+
+
+def _format_tail(elections: Elections) -> str:
+    """Format the p99 as an interval. About 1 % of failovers need a second round, so a single figure jumps by seed."""
+    tail = elections.percentile_99
+    if 0.1 <= tail.low <= tail.high < 10:
+        return f"{math.floor(1000 * tail.low)} .. {math.ceil(1000 * tail.high)} ms"
+    return format_confidence_interval(tail, "time")
+
+
+def _count_zones(column: Column, describe: Callable[[Zone], str]) -> str:
+    outcomes = [describe(zone) for zone in column.zones]
+    if not outcomes:
+        return NOTHING
+    return "unknown" if "unknown" in outcomes else f"{outcomes.count(TOLERATED)} of {len(outcomes)}"
+
+
+def _group_faults(zone: Zone) -> dict[str, str]:
+    """Return the faults of a zone by their outcome."""
+    loss, isolation = _describe_loss(zone), _describe_isolation(zone)
+    return {loss: "down or cut off"} if loss == isolation else {loss: "down", isolation: "cut off"}
+
+
+def _list_zone_notes(comparison: Comparison) -> Iterator[str]:
+    consequences = {
+        "no leader": "no leader can be elected",
+        "leads alone": "only that zone has a leader",
+        "split brain": "both sides can elect a leader",
+    }
+    for placement in comparison.placements:
+        problems = [
+            f"if zone {number} is {fault}, {consequences[outcome]}"
+            for number, zone in enumerate(placement.zones, 1)
+            for outcome, fault in _group_faults(zone).items()
+            if outcome in consequences
+        ]
+        if problems:
+            yield f"Zones {placement.layout}: {'; '.join(problems)}."
+    if comparison.placements:
+        round_trips = _format_round_trips(comparison.placements[0].layout)
+        yield f"The latencies and failover times of a placement include round trips of {round_trips} between zones."
 
 
 def _list_notes(comparison: Comparison) -> Iterator[str]:
@@ -107,40 +192,20 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         yield f"A connected majority can always {goal} (proved for 2 or more nodes)."
     sizes = comparison.of_sizes
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
-    reasons |= {size.explored.reason for size in sizes if _describe_safety(size) == "unknown"}
+    reasons |= {size.explored.reason for size in sizes if describe_safety(size) == "unknown"}
     if reasons:
         yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try --time, --memory or other --bounds."
     yield "Use --verbose for partitions, message counts and confidence intervals."
 
 
-def recommend(comparison: Comparison) -> str:
-    """Return advice on the cluster size, or an empty string if the results do not support any."""
-    sizes = sorted(comparison.of_sizes, key=lambda size: size.nodes)
-    if len(sizes) < 2 or not all(size.tolerance.is_exact and _describe_safety(size) == "holds" for size in sizes):
-        return ""
-    if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
-        return ""
-    choices, remarks = [], []
-    best: SizeResult | None = None
-    for size in sizes:
-        tolerated, name = size.tolerance.largest or 0, format_size(comparison.protocol, size)
-        if tolerated > (best.tolerance.largest or 0 if best else 0):
-            choices.append(f"{name} to tolerate {format_count(tolerated, 'failure')}")
-            best = size
-        elif best is not None:
-            remarks.append(f"{name} tolerate no more failures than {best.nodes}.")
-    if not choices:
-        return "None of these sizes tolerates the failure of an arbitrary node."
-    return " ".join((f"Recommendation: use {', or '.join(choices)}.", *remarks))
-
-
 def format_placement(placement: Placement, width: int) -> Iterator[str]:
+    """Yield the results for each zone of a placement, for the verbose output."""
     layout, zones = placement.layout, placement.zones
     table = [
         [f"zones {layout}", *(f"zone {number}" for number in range(1, len(zones) + 1))],
         ["nodes", *(str(zone.nodes) for zone in zones)],
-        ["zone is down", *(_describe_outcome(zone.loss) for zone in zones)],
-        ["zone is cut off", *(_describe_outcome(zone.isolation) for zone in zones)],
+        ["zone is down", *map(_describe_loss, zones)],
+        ["zone is cut off", *map(_describe_isolation, zones)],
         [
             "write latency, mean",
             *(format_time(zone.writes.mean.value) if zone.writes else NOTHING for zone in zones),
@@ -155,17 +220,33 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         verdict = "This placement has a zone whose loss or isolation it does NOT tolerate."
     else:
         verdict = "It is unknown whether this placement tolerates the loss or isolation of any one zone."
-    times = layout.round_trips if len(set(layout.round_trips)) > 1 else layout.round_trips[:1]
-    round_trips = join_words([format_time(time) for time in times])
+    failover = ""
+    if (elections := placement.elections) is not None:
+        median, tail = format_time(elections.median.value), _format_tail(elections)
+        failover = f" The median failover time is {median}, and the p99 is {tail}."
     yield from wrap(
         f"{verdict} Its availability is {format_availability(placement.availability)} if each zone is up "
         f"{100 * layout.uptime:.10g} % of the time. "
-        f"Each write latency assumes that the leader is in that zone, with round trips of {round_trips} between zones.",
+        f"Each write latency assumes that the leader is in that zone, with round trips of "
+        f"{_format_round_trips(layout)} between zones.{failover}",
         width,
     )
 
 
+def _format_round_trips(layout: Layout) -> str:
+    times = layout.round_trips if len(set(layout.round_trips)) > 1 else layout.round_trips[:1]
+    return join_words([format_time(time) for time in times])
+
+
+def _describe_loss(zone: Zone) -> str:
+    return _describe_outcome(zone.loss)
+
+
+def _describe_isolation(zone: Zone) -> str:
+    return "leads alone" if zone.leads_alone else _describe_outcome(zone.isolation)
+
+
 def _describe_outcome(result: ScenarioResult) -> str:
     if result.answer in SURVIVED:
-        return "split brain" if len(result.winners) > 1 else "tolerated"
+        return "split brain" if len(result.winners) > 1 else TOLERATED
     return "no leader" if result.answer is Survival.DOES_NOT else "unknown"

@@ -130,7 +130,7 @@ def aggregate_results(results: Iterator[list[Election] | Stretch], plan: Plan) -
                 elections += result
     except (NoStableLeaderError, TwoLeadersError, ImpossibleStepError) as problem:
         return SimulationResult(None, None, str(problem))
-    return SimulationResult(_summarize_elections(elections, plan), _summarize_idle(stretches))
+    return SimulationResult(_summarize_elections(elections, plan), _summarize_idle(stretches) if stretches else None)
 
 
 def _summarize_idle(stretches: list[Stretch]) -> IdleStatistics:

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import accumulate, combinations, pairwise, product
 from math import prod
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult, describe_group
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.tools.compare.tolerance import SURVIVED, Availability, Tolerance
+from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes, sample_writes
 from oneleader.tools.tune.world import World
 
@@ -28,6 +29,16 @@ class Layout:
     def __str__(self) -> str:
         return ",".join(map(str, self.counts))
 
+    def compute_round_trips(self) -> tuple[tuple[float, ...], ...]:
+        """Return the round-trip time that the zones add between any two nodes. The zones receive the nodes in order."""
+        zone_of = [index for index, count in enumerate(self.counts) for _ in range(count)]
+        times = dict(zip(map(frozenset, combinations(range(len(self.counts)), 2)), self.round_trips, strict=True))
+        return tuple(tuple(times.get(frozenset({here, there}), 0.0) for there in zone_of) for here in zone_of)
+
+    def spread(self, world: World) -> World:
+        """Return the environment in which each message between zones takes half a round trip longer."""
+        return replace(world, distances=tuple(tuple(time / 2 for time in row) for row in self.compute_round_trips()))
+
 
 @dataclass(frozen=True)
 class Zone:
@@ -37,6 +48,8 @@ class Zone:
     loss: ScenarioResult
     isolation: ScenarioResult
     writes: Writes | None
+    leads_alone: bool
+    """Whether only this zone can elect a leader when it is cut off, so that the other zones cannot reach one."""
 
 
 @dataclass(frozen=True)
@@ -44,6 +57,9 @@ class Placement:
     layout: Layout
     zones: tuple[Zone, ...]
     availability: Availability
+    elections: Elections | None = None
+    """The simulated failovers with the round trips between zones. If there are none, `problem` gives the reason."""
+    problem: str = ""
 
     @property
     def tolerates_any_zone(self) -> bool:
@@ -60,21 +76,18 @@ def analyze_placement(
     groups = [frozenset(names[start:end]) for start, end in pairwise(accumulate(layout.counts, initial=0))]
     crashes = {describe_group(protocol, result.scenario.down): result for result in tolerance.crashes}
     partitions = {_sort_shapes(model, result.scenario.sides): result for result in tolerance.partitions}
-    zone_of = [index for index, count in enumerate(layout.counts) for _ in range(count)]
-    round_trips = dict(zip(map(frozenset, combinations(range(len(groups)), 2)), layout.round_trips, strict=True))
+    round_trips = layout.compute_round_trips()
 
-    def distance(leader: int, follower: int) -> float:
-        return round_trips.get(frozenset({zone_of[leader], zone_of[follower]}), 0.0)
+    def analyze_zone(group: frozenset[Name]) -> Zone:
+        others = frozenset(names) - group
+        isolation = partitions[_sort_shapes(model, (group, others))]
+        winners = {describe_group(protocol, isolation.scenario.sides[index]) for index in isolation.winners}
+        leaders = sorted(name.number for name in group)
+        writes = sample_writes(model, world.delay, world.store, samples, seed, leaders, lambda a, b: round_trips[a][b])
+        leads_alone = bool(winners) and describe_group(protocol, others) not in winners
+        return Zone(len(group), crashes[describe_group(protocol, group)], isolation, writes, leads_alone)
 
-    zones = tuple(
-        Zone(
-            len(group),
-            crashes[describe_group(protocol, group)],
-            partitions[_sort_shapes(model, (group, frozenset(names) - group))],
-            sample_writes(model, world.delay, world.store, samples, seed, sorted(n.number for n in group), distance),
-        )
-        for group in groups
-    )
+    zones = tuple(map(analyze_zone, groups))
     available = unknown = 0.0
     for flags in product((False, True), repeat=len(names)):
         down = frozenset(name for name, is_down in zip(names, flags, strict=True) if is_down)

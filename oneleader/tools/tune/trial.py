@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import permutations
 from random import Random
 from typing import Any
 
@@ -52,6 +53,14 @@ class Election:
     """Whether no leader was confirmed within the time limit. `seconds` then equals the limit."""
 
 
+def _build_link(world: World, distance: float) -> Link:
+    return Link(
+        duplication=world.duplication,
+        in_order=world.in_order,
+        draw=lambda random: distance + world.delay_of(random.random()),
+    )
+
+
 class Trial:
     """A simulated cluster, with methods to establish, observe and crash its leader."""
 
@@ -61,7 +70,8 @@ class Trial:
         self.random = Random(f"trial {seed}")
         self.world = world
         self.limit = limit
-        self.slow = 4 * world.delay.quantile(LATENCY_QUANTILE) + 2 * world.store.quantile(LATENCY_QUANTILE)
+        latency = world.delay.quantile(LATENCY_QUANTILE) + max(map(max, world.distances), default=0.0)
+        self.slow = 4 * latency + 2 * world.store.quantile(LATENCY_QUANTILE)
         """The time within which almost all messages in flight arrive."""
         self.asks = False
         """Whether applications request leadership."""
@@ -71,15 +81,14 @@ class Trial:
             processes,
             sizes,
             self.random.getrandbits(64),
-            Link(
-                duplication=world.duplication,
-                in_order=world.in_order,
-                draw=lambda random: world.delay_of(random.random()),
-            ),
+            _build_link(world, 0.0),
             timers,
             lambda random: draw(world.store, random),
             started=False,
         )
+        for sender, receiver in permutations(self.cluster.members, 2) if world.distances else ():
+            distance = world.distances[sender.number][receiver.number]
+            self.cluster.network.links[sender, receiver] = _build_link(world, distance)
         # Stagger the starts, as operators do. Otherwise timers without randomness would never elect a first leader.
         longest = max(
             (timer.longest for node in self.cluster.members.values() for timer in node.process.timers.values()),

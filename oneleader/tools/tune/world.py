@@ -42,6 +42,8 @@ class World:
     """
     asks: float = 0.05
     """The mean time between an application's requests for leadership, in protocols that have such requests."""
+    distances: tuple[tuple[float, ...], ...] = ()
+    """The one-way latency that is added between two processes, indexed by their numbers. It is empty for one site."""
 
     def delay_of(self, number: float) -> float:
         """Map a uniform number in [0, 1] to a delay. Smaller numbers give longer delays, and below `loss`, infinity."""
@@ -56,5 +58,6 @@ class World:
             self,
             delay=scale_distribution(self.delay, factor),
             store=scale_distribution(self.store, factor),
+            distances=tuple(tuple(factor * seconds for seconds in row) for row in self.distances),
             pauses=Pauses(pauses.apart, scale_distribution(pauses.lasting, factor)) if pauses is not None else None,
         )

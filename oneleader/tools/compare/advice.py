@@ -1,0 +1,68 @@
+"""Recommend a cluster size, or a placement in zones."""
+
+from __future__ import annotations
+
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.tools.compare.number_format import format_availability, format_count, format_size
+from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
+from oneleader.tools.compare.zones import Placement
+
+
+def describe_safety(size: SizeResult) -> str:
+    if size.proof.status == PROVED or size.explored.answer is Answer.HOLDS:
+        return "holds"
+    return "see below" if size.explored.answer is Answer.VIOLATED else "unknown"
+
+
+def recommend(comparison: Comparison) -> str:
+    """Return advice on the placement or the size, or an empty string if the results do not support any."""
+    sizes = comparison.of_sizes
+    if not all(size.tolerance.is_exact and describe_safety(size) == "holds" for size in sizes):
+        return ""
+    if any(size.explored.answer is Answer.VIOLATED or size.tolerance.split_brain for size in sizes):
+        return ""
+    if len(comparison.placements) > 1:
+        return _recommend_placement(comparison)
+    return _recommend_size(comparison) if len(sizes) > 1 else ""
+
+
+def _recommend_size(comparison: Comparison) -> str:
+    choices, remarks = [], []
+    best: SizeResult | None = None
+    for size in sorted(comparison.of_sizes, key=lambda size: size.nodes):
+        tolerated, name = size.tolerance.largest or 0, format_size(comparison.protocol, size)
+        if tolerated > (best.tolerance.largest or 0 if best else 0):
+            choices.append(f"{name} to tolerate {format_count(tolerated, 'failure')}")
+            best = size
+        elif best is not None:
+            remarks.append(f"{name} tolerate no more failures than {best.nodes}.")
+    if not choices:
+        return "None of these sizes tolerates the failure of an arbitrary node."
+    return " ".join((f"Recommendation: use {', or '.join(choices)}.", *remarks))
+
+
+def _recommend_placement(comparison: Comparison) -> str:
+    """Recommend the smallest placement that tolerates any zone, for each number of tolerated node failures."""
+    if any(comparison.get_size(placement).tolerance.unknown for placement in comparison.placements):
+        return ""
+    choices, best = [], -1
+    for placement in sorted(comparison.placements, key=_rank_placement):
+        tolerated = comparison.get_size(placement).tolerance.largest or 0
+        if placement.tolerates_any_zone and tolerated > best:
+            choices.append(
+                f"{placement.layout} to tolerate the loss of any zone or of {format_count(tolerated, 'node')}"
+            )
+            best = tolerated
+    if choices:
+        return f"Recommendation: use zones {', or '.join(choices)}."
+    most_available = max(comparison.placements, key=lambda placement: placement.availability.least)
+    return (
+        "None of these placements tolerates the loss and the isolation of every zone. The most available one is "
+        f"{most_available.layout}, with {format_availability(most_available.availability)}."
+    )
+
+
+def _rank_placement(placement: Placement) -> tuple[int, float, float]:
+    """Prefer fewer nodes, then a higher availability, then faster writes."""
+    latency = sum(zone.nodes * zone.writes.mean.value for zone in placement.zones if zone.writes is not None)
+    return sum(placement.layout.counts), -round(placement.availability.least, 12), latency
