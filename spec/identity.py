@@ -161,11 +161,16 @@ COMPATIBLE: Final[Mapping[str, str]] = {
     "1:69e7a4b6273d5ab670f36ee02f653de9e724f5cb5a3a1027ec525c037b591b39": (
         "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
     ),
+    # redis_sentinel
+    "1:3f1483e0f8a1fc2a1ebefb63f59988065972db9c9c02c3a7f28f6ab90597787b": (
+        "1:e61c145e2aa0b385c5f618dee673dcc19108384ab1be0b7c395bdfdfca23f22c"
+    ),
 }
 """The released identity under which a changed built-in spec still runs, by its current identity.
 
-These specs differ from their releases only in messages that a sole member sends to itself. Their networks may lose
-messages, so every run of a cluster that mixes both versions is also a run of the current spec.
+`redis_sentinel` has only gained an input. The others differ from their releases only in messages that a sole member
+sends to itself, and their networks may lose messages. Every run of a cluster that mixes both versions is therefore also
+a run of the current spec.
 """
 
 

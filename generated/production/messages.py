@@ -10,11 +10,11 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "production"
-SPEC_SHA256 = "4a24501f5a4a4a3318539353cb60ad09984ff853308c96018be99f207939a30a"
+SPEC_SHA256 = "c46fc85faa9ff0460b96a898b64f7d0f18775c79858806128ae665a79aa542c7"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5",
-    "4a24501f5a4a4a3318539353cb60ad09984ff853308c96018be99f207939a30a",
+    "c46fc85faa9ff0460b96a898b64f7d0f18775c79858806128ae665a79aa542c7",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)
