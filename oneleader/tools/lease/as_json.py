@@ -77,6 +77,7 @@ class AnalysisPart(Part):
         Count | None,
         with_description("The longest server stall that the leader survives; null if it can be deposed without one."),
     ]
+    assumptions: Annotated[list[str], with_description("What the verdict assumes in addition to the settings.")]
     method: Annotated[str, with_description("How the figures were obtained, with the bounds of the model check.")]
     trace: Annotated[TraceFile | None, with_description("A run that ends in split brain.")]
 
@@ -169,6 +170,7 @@ def _make_analysis_part(elector: Elector, analysis: Analysis) -> AnalysisPart:
         pause_for_two=analysis.unsafe_pause,
         again_within=None if analysis.failover is None else analysis.failover.milliseconds,
         outage_survived=analysis.tolerated_stall,
+        assumptions=elector.list_assumptions(settings),
         method=analysis.method,
         trace=None if analysis.trace is None else trace_to_json(analysis.trace),
     )

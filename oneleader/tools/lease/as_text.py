@@ -71,14 +71,7 @@ def format_analysis(elector: Elector, analysis: Analysis, is_conditional: bool =
         yield f"  the leader keeps its lease if {elector.server_label} stops responding for up to {stall}"
     yield ""
     yield from format_section("Settings", _list_settings(elector, analysis))
-    yield from format_section(
-        "Assumptions",
-        [
-            f"the program uses {elector.library} (test other libraries with `oneleader try`)",
-            f"its work stops within {format_duration(settings.drain)} after it loses leadership (--drain)",
-            f"a request or reply takes up to {format_duration(settings.delay)} (--api-delay)",
-        ],
-    )
+    yield from format_section("Assumptions", elector.list_assumptions(settings))
     yield from format_section("Method", analysis.method.split("; "))
 
 

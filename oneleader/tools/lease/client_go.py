@@ -58,6 +58,16 @@ def _describe(settings: Settings) -> str:
     return f"lease {lease}, renew deadline {renew}, retry period {retry}{release}"
 
 
+def _list_conditions(settings: Settings) -> list[str]:
+    timeout = format_duration(floor(timing.compute_request_timeout(settings)))
+    return [
+        *([] if settings.release_on_cancel else ["ReleaseOnCancel is off (--release-on-cancel)"]),
+        f"a request times out after {timeout}, as in the Kubernetes components",
+        "all replicas have these settings and different identities",
+        "nothing else modifies the Lease, and coordinated leader election is off",
+    ]
+
+
 KUBERNETES = Elector(
     name="kubernetes",
     library="client-go",
@@ -66,6 +76,7 @@ KUBERNETES = Elector(
     option="--duration",
     describe=_describe,
     adjustment="client-go truncates the lease to whole seconds",
+    list_conditions=_list_conditions,
 )
 
 

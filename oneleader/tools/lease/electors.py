@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
@@ -26,6 +26,7 @@ class Elector:
         describe: Formats the settings.
         adjustment: Why the effective lease can differ from the configured one.
         stops_when_cut_off: Whether a leader that cannot reach the server stops by itself.
+        list_conditions: Returns the settings that the analysis cannot see, and that would reverse a safe verdict.
     """
 
     name: Name
@@ -36,6 +37,16 @@ class Elector:
     describe: Callable[[Settings], str]
     adjustment: str = ""
     stops_when_cut_off: bool = True
+    list_conditions: Callable[[Settings], Sequence[str]] = lambda _: ()
+
+    def list_assumptions(self, settings: Settings) -> list[str]:
+        """Return what the verdict assumes about the program and its environment."""
+        return [
+            f"the program uses {self.library} (test other libraries with `oneleader try`)",
+            f"its work stops within {format_duration(settings.drain)} after it loses leadership (--drain)",
+            f"a request or reply takes up to {format_duration(settings.delay)} (--api-delay)",
+            *self.list_conditions(settings),
+        ]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -135,6 +146,7 @@ ZOOKEEPER = TtlElector(
     defaults=Settings(40_000, 0, 0, 1_000, 1_000),
     describe=lambda settings: f"session timeout {format_duration(settings.duration)}",
     adjustment="with a tickTime of 2 s, ZooKeeper grants 4 s to 40 s (minSessionTimeout, maxSessionTimeout)",
+    list_conditions=lambda _: ["the leader stops when its connection is SUSPENDED, as with the default error policy"],
     spec="curator_latch",
     server="server",
     bounds="2 clients, 1 server, zxid <= 2, channel <= 1",
@@ -202,6 +214,10 @@ REDIS = TtlElector(
     describe=lambda settings: (
         f"TTL {format_duration(settings.duration)}, renewal interval and renewal timeout of a third of the TTL each"
     ),
+    list_conditions=lambda _: [
+        "the program stops its work when a renewal fails or times out",
+        "Redis does not lose the lock in a restart, a failover or an eviction, and its clock does not jump",
+    ],
     spec="redis_lock",
     server="redis",
     bounds="2 clients, 1 redis, last <= 2, channel <= 1",

@@ -193,3 +193,15 @@ def test_help_lists_the_default_of_each_elector() -> None:
     text = " ".join(run_lease("--help").output.split())
     electors = (KUBERNETES, *ELECTORS.values())
     assert ", ".join(f"{elector.name} {elector.defaults.duration // 1000}s" for elector in electors) in text
+
+
+@needs_compiler
+def test_safe_verdict_assumes_that_release_on_cancel_is_off() -> None:
+    arguments = ("kubernetes", "--duration", "30s")
+    safe, unsafe = (
+        json.loads(run_lease(*arguments, *more, "--json").stdout) for more in ((), ("--release-on-cancel",))
+    )
+    assert (safe["exit_status"], unsafe["exit_status"]) == (0, 1)
+    (assumption,) = set(safe["assumptions"]) - set(unsafe["assumptions"])
+    assert "--release-on-cancel" in assumption
+    assert assumption in run_lease(*arguments).stdout
