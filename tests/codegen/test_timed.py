@@ -6,7 +6,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from hypothesis import given
+from hypothesis import given, reject
 
 from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.murphi.program import export_murphi
@@ -101,7 +101,7 @@ def test_rumur_agrees_on_random_timed_specs(found: Explored) -> None:
     try:
         text = export_murphi(found.model)
     except InexpressibleError:
-        return
+        reject()
     result = run_rumur(text)
     if names:
         assert result.length == length, f"{result.message}\n{text}"

@@ -6,7 +6,7 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import event, given
+from hypothesis import event, given, reject
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.proof.encode.ballots import iter_ballot_axioms
@@ -59,7 +59,7 @@ def test_ballot_comparison_encoding_matches_reference(left: str, comparison: str
         formula = claim_from_expression(anyone, said.name, said.expression, said.about).holds(base_view(anyone))
     except UnprovableError:
         event("not covered")
-        return
+        reject()
     event("covered")
     for size in (1, 2, 3):
         setting = make_untimed_setting(protocol, size)

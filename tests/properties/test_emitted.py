@@ -6,7 +6,7 @@ import random
 from collections import Counter
 
 import pytest
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, given, reject, settings
 from hypothesis import strategies as st
 
 from oneleader.codegen.python.expressions import UnsupportedConstructError
@@ -46,11 +46,11 @@ def walked(model: Model, both: Beside, chosen: random.Random) -> None:
 def test_generated_code_matches_reference_semantics(tape: bytes, seed: int) -> None:
     model = bounded(text_of(tape))
     if model is None:
-        return
+        reject()
     try:
         texts = texts_of(model.protocol)
     except UnsupportedConstructError:
-        return
+        reject()
     with load_modules(model.protocol, texts) as modules:
         both = Beside(model, modules)
         both.begins()

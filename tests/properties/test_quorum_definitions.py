@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from itertools import product
 
-from hypothesis import event, given
+from hypothesis import event, given, reject
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.proof.encode.logic import truth
@@ -50,7 +50,7 @@ def test_encoded_quorum_definition_matches_reference(tape: bytes) -> None:
     protocol = defined(tape)
     event(f"a definition: {protocol is not None}")
     if protocol is None:
-        return
+        reject()
     definition = protocol.definition("quorum")
     for size in (1, 2, 3):
         setting = make_untimed_setting(protocol, size)

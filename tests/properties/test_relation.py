@@ -8,7 +8,7 @@ from dataclasses import fields, replace
 from itertools import product
 
 import pytest
-from hypothesis import event, given, settings
+from hypothesis import event, given, reject, settings
 
 from oneleader.modelcheck.proof.encode.claims import (
     claim_from_expression,
@@ -124,7 +124,7 @@ def test_state_round_trips_through_symbolic_view(found: Encoded) -> None:
 def test_encoded_initial_state_matches_reference(form: str, found: Encoded) -> None:
     taken = formed(found, form)
     if taken is None:
-        return
+        reject()
     view, fails = initial_view(taken.meant)
     start = take_initial_step(found.model).state
     evaluation = taken.evaluation(taken.quorums)
@@ -141,7 +141,7 @@ def test_encoded_initial_state_matches_reference(form: str, found: Encoded) -> N
 def test_encoded_state_property_matches_reference(form: str, found: Encoded) -> None:
     taken = formed(found, form)
     if taken is None:
-        return
+        reject()
     setting, meant, model = taken.setting, taken.meant, taken.model
     base = base_view(meant)
     about_states = (PropertyKind.SAFETY, PropertyKind.INVARIANT)
@@ -175,7 +175,7 @@ def test_encoded_state_property_matches_reference(form: str, found: Encoded) -> 
 def test_encoded_step_property_matches_reference(form: str, found: Encoded) -> None:
     taken = formed(found, form)
     if taken is None:
-        return
+        reject()
     setting, model = taken.setting, taken.model
     items = {item.name: item for item in list_checked_properties(model) if item.in_step and item.declared is not None}
     states = states_of(found, 3) if items else []

@@ -5,7 +5,7 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import jsonschema
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, given, reject, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.render.chart import render_chart
@@ -114,7 +114,7 @@ def test_random_trace_renders_in_every_format(
 def test_explanation_exists_iff_property_is_hit(found: Explored, data: st.DataObject) -> None:
     trace = walk(found, data)
     if trace.steps and trace.steps[-1].failure is not None:
-        return
+        reject()
     for item in list_checked_properties(trace.model):
         if item.declared is None or not item.is_violation or (item.in_step and not trace.steps):
             continue

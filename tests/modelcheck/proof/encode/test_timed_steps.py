@@ -90,7 +90,7 @@ def agree(found: Encoded, states: set[State]) -> None:
 @in_every_form
 def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> None:
     if not is_covered(name, form):
-        return
+        pytest.skip("a message delay cannot be encoded for any number of processes")
     found = formed(name, form)
     setting = found.setting
     view, _ = initial_view(found.meant)
@@ -113,7 +113,7 @@ def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> 
 @in_every_form
 def test_encoded_property_matches_reference(name: str, form: str) -> None:
     if not is_covered(name, form):
-        return
+        pytest.skip("a message delay cannot be encoded for any number of processes")
     found = formed(name, form)
     answers = set()
     for state in any_states(found):
