@@ -29,7 +29,7 @@ from oneleader.tools.tune.export import to_csv, to_json
 from oneleader.tools.tune.measurements import Measurement
 from oneleader.tools.tune.pool import start_workers
 from oneleader.tools.tune.probe import SweepParameters
-from oneleader.tools.tune.report import describe_world, format_advice, format_table
+from oneleader.tools.tune.report import describe_world, format_advice, format_table, wrap_paragraph
 from oneleader.tools.tune.settings import Setting, list_settings
 from oneleader.tools.tune.sweep import Progress, explore, find_pareto_front
 from oneleader.tools.tune.timer_roles import Roles, TimerRolesError, infer_timer_roles
@@ -43,7 +43,7 @@ FORMS: dict[str, Literal["svg", "png"]] = {".svg": "svg", ".png": "png"}
 
 
 def run(request: TuneOptions) -> None:
-    """Sweep over timer settings, and print the Pareto front and a recommendation."""
+    """Sweep over timer settings, and print a recommendation and the Pareto front."""
     _validate_plot_format(request.plot)
     for option, file in (("--plot", request.plot), ("--csv", request.csv)):
         if file is not None and not file.parent.is_dir():
@@ -271,14 +271,15 @@ def _format_report(
         f"  the election timer is `{ground.roles.election}`: {ground.roles.reason}",
         "",
     ]
-    text = "".join(f"{line}\n" for line in lines)
-    text += format_table(list(zip(marks, rows, strict=True)))
-    text += "  * recommended; o the spec's default; | no other setting is both faster and more stable (Pareto front)\n"
-    text += "  Brackets give 95 % confidence intervals.\n\n"
-    advice_lines = format_advice(
+    advice = format_advice(
         ground, recommendation, pareto_front, measurements[0], request.false_elections, len(measurements)
     )
-    return text + "".join(f"{line}\n" for line in advice_lines)
+    legend = [
+        "* recommended; o the spec's default; | no other setting is both faster and more stable (Pareto front)",
+        "Times are in milliseconds, and brackets give 95 % confidence intervals.",
+    ]
+    table = format_table(list(zip(marks, rows, strict=True))).splitlines()
+    return "".join(f"{line}\n" for line in (*map(wrap_paragraph, (*advice, "", *lines)), *table, *legend))
 
 
 def _make_progress_bar(show_progress: Callable[[str], None]) -> Callable[[Progress], None]:

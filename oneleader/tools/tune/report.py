@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import math
+import re
+import textwrap
 from collections.abc import Sequence
 
 from oneleader.tools.tune.distributions import format_seconds
@@ -16,7 +18,8 @@ from oneleader.tools.tune.world import World
 DAYS_PER_YEAR = 365.25
 UNITS = (("years", DAYS_PER_YEAR), ("days", 1.0), ("hours", 1 / 24), ("minutes", 1 / 1440), ("seconds", 1 / 86400))
 """Time units and their lengths in days."""
-TITLES = ("setting", "mean failover", "p99 failover", "multiple rounds", "spurious elections/day", "msgs/s")
+TITLES = ("timeout / heartbeat", "mean failover", "p99 failover", "2+ rounds", "spurious elections/day", "msgs/s")
+MAX_COLUMNS = 120
 
 
 def describe_world(world: World) -> str:
@@ -33,27 +36,41 @@ def describe_world(world: World) -> str:
 
 
 def format_table(rows: Sequence[tuple[str, Measurement]]) -> str:
-    """Format (marker, result) pairs as a table, with 95 % confidence intervals in brackets."""
+    """Format (marker, result) pairs as a table, with times in milliseconds and confidence intervals in brackets."""
     cells = [("", *TITLES)] + [(mark, *_format_row(result)) for mark, result in rows]
     widths = [max(len(row[column]) for row in cells) for column in range(len(cells[0]))]
     lines = []
     for row in cells:
         padded = [cell.ljust(width) for cell, width in zip(row, widths, strict=True)]
-        lines.append("  " + "  ".join(padded).rstrip())
+        lines.append("  ".join(padded).rstrip())
     return "".join(f"{line}\n" for line in lines)
 
 
 def _format_row(result: Measurement) -> tuple[str, ...]:
     if result.is_unstable:
-        return str(result.setting), "no stable leader", "-", "-", "-", "-"
+        return _format_setting(result.setting), "no stable leader", "-", "-", "-", "-"
     return (
-        str(result.setting),
-        format_time_estimate(result.failover),
-        format_time_estimate(result.slow),
-        format_percent_estimate(result.split),
+        _format_setting(result.setting),
+        format_time_estimate(result.failover).replace(" ms", ""),
+        format_time_estimate(result.slow).replace(" ms", ""),
+        f"{result.split.value * 100:.1f} %",
         format_false_elections(result),
         f"{result.messages_per_second:,.0f}",
     )
+
+
+def _format_setting(setting: Setting) -> str:
+    election = f"{1000 * setting.start:g}" + (
+        f"..{1000 * (setting.start + setting.spread):g}" if setting.spread else ""
+    )
+    return election if setting.heartbeat is None else f"{election} / {1000 * setting.heartbeat:g}"
+
+
+def wrap_paragraph(text: str) -> str:
+    """Wrap a paragraph or a list item to `MAX_COLUMNS`, without splitting an interval or a number from its unit."""
+    indent = " " * (len(text) - len(text.lstrip(" -")) or 2)
+    glued = re.sub(r"\[[^]]*\]|\d (?:ms|s|%)", lambda match: match[0].replace(" ", "\0"), text)
+    return textwrap.fill(glued, MAX_COLUMNS, subsequent_indent=indent, break_on_hyphens=False).replace("\0", " ")
 
 
 def format_time_estimate(estimate: Estimate) -> str:
@@ -244,7 +261,13 @@ def _describe_defaults(own: Measurement, taken: Measurement, allowed: float) -> 
         f"a mean failover time of {format_time_estimate(own.failover)}, a p99 of {format_time_estimate(own.slow)}"
     )
     false = _describe_rate(own)
-    return [f"The spec's default timers ({own.setting}) give {failovers}, and {false}."]
+    if own.false_elections.per_day.high <= allowed:
+        verdict = "They are within the limit too."
+    else:
+        verdict = (
+            "They exceed the limit." if own.false_elections.per_day.low > allowed else "They may exceed the limit."
+        )
+    return [f"The spec's default timers ({own.setting}) give {failovers}, and {false}. {verdict}"]
 
 
 def _describe_rejected(verdict: Verdict) -> list[str]:

@@ -13,6 +13,7 @@ from oneleader.tools.tune.report import (
     format_false_elections,
     format_number,
     format_table,
+    wrap_paragraph,
 )
 from oneleader.tools.tune.settings import Setting
 from oneleader.tools.tune.timer_roles import Roles
@@ -52,11 +53,18 @@ def test_setting_is_formatted_as_node_config() -> None:
 def test_table_columns_are_aligned() -> None:
     unstable = Measurement(Setting(0.01, 0.01, 0.005), Sample(unstable=True))
     lines = format_table([("*", measured(0.4)), ("", unstable)]).splitlines()
-    assert lines[1].startswith("  *  300 ms .. 500 ms, heartbeat 100 ms  400 ms [400 ms, 400 ms]")
+    assert lines[1].startswith("*  300..500 / 100       400 [400, 400]")
     assert "none seen" in lines[1]
     assert lines[1].endswith("80")
     assert "no stable leader" in lines[2]
-    assert lines[0].index("mean failover") == lines[1].index("400 ms [400")
+    assert lines[0].index("mean failover") == lines[1].index("400 [400")
+
+
+def test_long_reason_is_wrapped_between_intervals() -> None:
+    lines = wrap_paragraph("  - " + "773 ms [763 ms, 1,052 ms] " * 12).splitlines()
+    assert len(lines) > 1
+    assert all(len(line) <= 120 and line.endswith(("]", "ms")) and line.count("[") == line.count("]") for line in lines)
+    assert {len(line) - len(line.lstrip(" -")) for line in lines} == {4}
 
 
 def test_numbers_are_formatted_to_significant_digits() -> None:
