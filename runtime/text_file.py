@@ -37,7 +37,7 @@ def read_text(path: Path) -> str:
     with path.open("rb") as file:
         content = file.read(MAX_FILE_BYTES + 1)
     if len(content) > MAX_FILE_BYTES:
-        raise OSError(errno.EFBIG, "the file is too large to be read", str(path))
+        raise OSError(errno.EFBIG, f"the file is too large; the limit is {MAX_FILE_BYTES:,} bytes", str(path))
     return decode_text(content, str(path))
 
 

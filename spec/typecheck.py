@@ -33,7 +33,7 @@ from oneleader.spec.names import (
     declare_enumeration,
     reject_reserved_name,
 )
-from oneleader.spec.parser import parse
+from oneleader.spec.parser import parse, read_spec_text
 from oneleader.spec.protocol import (
     ElapsedTicks,
     IsArmed,
@@ -47,7 +47,6 @@ from oneleader.spec.protocol import (
 from oneleader.spec.settings import check_fairness, check_faults, check_network, collect_checks
 from oneleader.spec.size_limits import check_size_limits
 from oneleader.spec.source import Source, Span
-from oneleader.spec.text_file import read_text
 from oneleader.spec.timing import CLOCK_WORDS, check_timing
 from oneleader.spec.types import BOOL, MapType, SetType
 
@@ -66,7 +65,7 @@ def load(path: Path | str) -> tuple[Protocol, tuple[Diagnostic, ...]]:
         TextDecodeError: The file is not a text file.
         OSError: The file cannot be read.
     """
-    return check(Source(str(path), read_text(Path(path))))
+    return check(Source(str(path), read_spec_text(Path(path))))
 
 
 def check(source: Source) -> tuple[Protocol, tuple[Diagnostic, ...]]:

@@ -11,9 +11,10 @@ from oneleader.api.results import ignore
 from oneleader.spec import typecheck
 from oneleader.spec.builtin import locate_spec, suggest_spec_names
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.parser import read_spec_text
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
-from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.text_file import TextDecodeError
 
 
 def load(spec: str | PathLike[str], *, on_warning: Callable[[Diagnostic], None] = ignore) -> Protocol:
@@ -32,7 +33,7 @@ def load(spec: str | PathLike[str], *, on_warning: Callable[[Diagnostic], None] 
         raise InputError("expected a path or a name; use `parse` for the text of a spec", "spec")
     file = find_spec_file(Path(spec))
     try:
-        text = read_text(file)
+        text = read_spec_text(file)
     except TextDecodeError as problem:
         raise InputError(str(problem)) from None
     return parse(text, str(file), on_warning=on_warning)

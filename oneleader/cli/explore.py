@@ -12,6 +12,7 @@ from oneleader.cli.console import exit_on_error, fail, resolve_spec, write
 from oneleader.cli.options.traces import ExploreOptions
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.parser import read_spec_text
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
 from oneleader.spec.tokens import (
@@ -45,7 +46,7 @@ def run(request: ExploreOptions) -> None:
     """Open a spec in the browser, or with `--save` write one of its traces as a page."""
     file = resolve_spec(request.spec)
     with exit_on_error(str(request.spec)):
-        text = read_text(file)
+        text = read_spec_text(file)
     settings = Settings(name=str(request.spec), text=text, within=request.within or "")
     loaded = _load_traces(settings, request.traces) if request.traces else None
     if request.save is not None:

@@ -13,6 +13,7 @@ from oneleader.cli.batch import expand_specs, most_severe, print_summary
 from oneleader.cli.console import exit_on_error, write_bytes
 from oneleader.cli.options.specs import FmtOptions
 from oneleader.spec.format import format_source
+from oneleader.spec.parser import read_spec_bytes
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import decode_text
 
@@ -37,7 +38,7 @@ def _format(path: Path, check_only: bool) -> str:
     try:
         with exit_on_error(str(path)):
             reject_missing_suffix(path)
-            content = path.read_bytes()
+            content = read_spec_bytes(path)
             formatted = encode_like(content, format_source(Source(str(path), decode_text(content, str(path)))))
         if formatted == content:
             return UNCHANGED

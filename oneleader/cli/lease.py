@@ -19,7 +19,7 @@ from oneleader.cli.options.checking import LeaseOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.search.verdict import BAD_INPUT
-from oneleader.spec.text_file import TextDecodeError, decode_text, read_text
+from oneleader.spec.text_file import MAX_FILE_BYTES, TextDecodeError, decode_text, read_text
 from oneleader.tools.lease.analysis import Analysis
 from oneleader.tools.lease.as_json import analysis_to_json
 from oneleader.tools.lease.as_text import format_analysis, format_condition, format_sources
@@ -163,7 +163,11 @@ def _analyze_file(
 
 def _read(file: Path, name: str) -> str:
     try:
-        return decode_text(sys.stdin.buffer.read(), name) if file == STANDARD_INPUT else read_text(file)
+        if file != STANDARD_INPUT:
+            return read_text(file)
+        if len(content := sys.stdin.buffer.read(MAX_FILE_BYTES + 1)) > MAX_FILE_BYTES:
+            fail(f"{name}: the input is too large; the limit is {MAX_FILE_BYTES:,} bytes")
+        return decode_text(content, name)
     except TextDecodeError as error:
         fail(str(error))
     except OSError as error:

@@ -8,11 +8,11 @@ from oneleader.cli.console import exit_on_error, print_styled, resolve_spec
 from oneleader.cli.options.specs import ShowOptions
 from oneleader.spec.control_characters import replace_controls
 from oneleader.spec.highlight import highlight
-from oneleader.spec.text_file import read_text
+from oneleader.spec.parser import read_spec_text
 
 
 def run(request: ShowOptions) -> None:
     """Print the source of a spec, with syntax highlighting on a terminal."""
     with exit_on_error(str(request.spec)):
-        text = read_text(resolve_spec(request.spec))
+        text = read_spec_text(resolve_spec(request.spec))
     print_styled(highlight(replace_controls(text)), sys.stdout)

@@ -18,15 +18,15 @@ from oneleader.tools.lease.config.commands import (
     read_variables,
 )
 from oneleader.tools.lease.config.entries import Block, Entry, Origin, join_labels
+from oneleader.tools.lease.config.limits import LOADER, TOO_DEEP, StructureError, count_aliased_values
 from oneleader.tools.lease.config.names import MENTIONS_ELECTION, classify, is_config_option
 from oneleader.tools.lease.config.nodes import get_fields, get_items, get_node, get_text, list_fields
 from oneleader.tools.lease.config.plain_text import read_plain_text
 from oneleader.tools.lease.config.shell import CommandScanner, Word, find_inline_script, split_arguments
 from oneleader.tools.lease.config.variables import Environment
 
-_LOADER = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
-_MAX_NODES = 200_000
-"""With aliases, a few lines of YAML can expand to any number of nodes."""
+_INSPECTED_CHARACTERS = 1_000_000
+"""How much of a file without any election is checked against the limits, to explain why nothing was read."""
 _INACTIVE_KEY = re.compile(r"_.*|x-.*|examples?|description|metadata|status|openAPIV3Schema|.*\.(?:example|sample|md)")
 _ENVIRONMENT_KEY = re.compile(r"(?i)(?:extra|additional)?[-_]?env(?:ironment|s|[-_]?vars)?")
 _ENVIRONMENT_SOURCE_KEY = re.compile(r"(?i)(?:extra|additional)?[-_]?env[-_]?(?:from|files?)")
@@ -35,14 +35,6 @@ _COMMAND_KEYS = ("entrypoint", "command", "args")
 _LOOKS_LIKE_YAML = re.compile(r"(?m)\A\s*\{|^ *- |^ *[\w.-]+: *$")
 _LOOKS_LIKE_TEXT = re.compile(r"(?m)\A#!|^\[+[\w.-]+\]+$|^[\w.-]+ ?=")
 _HELM_SOURCE = re.compile(r"(?m)^# Source: (\S+)")
-
-
-class StructureError(Exception):
-    """The file cannot be parsed."""
-
-    def __init__(self, line: int, message: str) -> None:
-        super().__init__(message)
-        self.line = line
 
 
 @dataclass(frozen=True)
@@ -106,7 +98,9 @@ def read_blocks(text: str) -> list[Block]:
         for block, arguments in reader.patched.values():
             block.entries += read_arguments(arguments, Environment(), ())
     except RecursionError:
-        raise StructureError(1, "the YAML is nested too deeply, or an alias refers to itself") from None
+        raise StructureError(1, TOO_DEEP) from None  # through aliases
+    if not reader.blocks:
+        count_aliased_values(text[:_INSPECTED_CHARACTERS], 1, 0)
     return reader.blocks
 
 
@@ -120,7 +114,7 @@ class _Reader:
     used_files: list[Block] = field(default_factory=list)
     patched: dict[tuple[object, str], tuple[Block, list[Word]]] = field(default_factory=dict)
     """The arguments that JSON patches add, by the patched object and the path of the container."""
-    node_count: int = 0
+    aliased_values: int = 0
 
     def add_block(self, label: str, is_container: bool = False) -> Block:
         self.blocks.append(Block(label, is_container))
@@ -141,15 +135,13 @@ class _Reader:
             else:
                 block = self.add_block(outer.block.label) if separators else outer.block
                 position = replace(outer, source=source, block=block)
+            self.aliased_values = count_aliased_values(document, source.first_line, self.aliased_values)
             if (root := _parse_yaml(document, source.first_line)) is not None:
                 self.read_node(root, position)
             else:
                 self.blocks += read_plain_text(document, source.first_line, position.block, position.path)
 
     def read_node(self, node: yaml.Node, position: _Position) -> None:
-        self.node_count += 1
-        if self.node_count > _MAX_NODES:
-            raise StructureError(position.source.get_word(node).line, "the YAML expands to too many values")
         if isinstance(node, yaml.MappingNode):
             self.read_mapping(node, position)
         elif isinstance(node, yaml.SequenceNode):
@@ -392,7 +384,7 @@ class _Reader:
 def _parse_yaml(document: str, first_line: int) -> yaml.Node | None:
     """Return the root of a YAML or JSON document, or None if the text has another format."""
     try:
-        root: yaml.Node | None = yaml.compose(document, _LOADER)
+        root: yaml.Node | None = yaml.compose(document, LOADER)
     except yaml.YAMLError as error:
         is_yaml = _LOOKS_LIKE_YAML.search(document) and not _LOOKS_LIKE_TEXT.search(document)
         if not is_yaml or not MENTIONS_ELECTION.search(document):

@@ -7,9 +7,10 @@ import shlex
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
-from oneleader.tools.lease.config.documents import StructureError, read_blocks
+from oneleader.tools.lease.config.documents import read_blocks
 from oneleader.tools.lease.config.entries import Origin, join_labels
 from oneleader.tools.lease.config.grouping import Group, group_entries
+from oneleader.tools.lease.config.limits import StructureError
 from oneleader.tools.lease.config.names import (
     MENTIONS_ELECTION,
     TIMING_ROLES,
