@@ -208,9 +208,9 @@ def check_condition(tree: syntax.Expression, place: Context, names: Names) -> Ex
     """Type-check an expression that must be a boolean."""
     expression = check_expression(tree, place, names, BOOL)
     if not isinstance(expression.type, BoolType):
-        raise report_mismatch(
-            expression.type, "bool", tree.span, names, type_advice.as_condition(tree, expression.type, names)
-        )
+        comparison = type_advice.as_condition(tree, expression.type, names)
+        hint = f"write `{comparison}`" if comparison else ""
+        raise report_mismatch(expression.type, "bool", tree.span, names, hint, comparison)
     return expression
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from oneleader.spec.immutable import immutable
 
 QUOTES = "\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u00ab\u00bb"
@@ -263,9 +265,12 @@ MISSING = {
 """Names that have no direct equivalent, with advice on what to use instead."""
 
 
-def suggest_native_name(name: str, what: str) -> str:
-    """Return a hint for an undeclared name that is common in other languages, or an empty string."""
+def suggest_native_name(name: str, what: str) -> tuple[str, str | None]:
+    """Return a hint for an undeclared name that is common in other languages, and its equivalent if it has one."""
     if what not in ("type", "variable", "variable, value or name", "definition", "procedure"):
-        return ""
+        return "", None
     equivalent = TYPES.get(name) if what == "type" else NAMES.get(name)
-    return f"write `{equivalent}`" if equivalent else MISSING.get(name, "")
+    if not equivalent:
+        return MISSING.get(name, ""), None
+    is_template = any(word.isupper() for word in re.findall(r"\w+", equivalent)) or "..." in equivalent
+    return f"write `{equivalent}`", None if is_template else equivalent

@@ -10,7 +10,7 @@ import unicodedata
 from oneleader.spec import expected, foreign
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.foreign import Suggestion
-from oneleader.spec.parse_failure import Failure, describe_expected, span_after, span_of
+from oneleader.spec.parse_failure import Failure, describe_expected, point_after, span_after, span_of
 from oneleader.spec.source import Span
 from oneleader.spec.tokens import STATEMENT_WORDS, Token, open_brackets
 from oneleader.spec.translation import translate_line
@@ -32,7 +32,7 @@ def explain_tla_inequality(failure: Failure) -> Diagnostic | None:
     if hidden < 0 or "!=" not in translate_line(failure):
         return None
     span = Span(failure.before.line, hidden + 1, failure.before.line, hidden + 2)
-    return Diagnostic("E0101", "`#` begins a comment", span, "expected `!=`")
+    return Diagnostic("E0101", "`#` begins a comment", span, "expected `!=`").replacing("!=")
 
 
 def explain_strange_character(failure: Failure) -> Diagnostic | None:
@@ -47,7 +47,7 @@ def explain_strange_character(failure: Failure) -> Diagnostic | None:
         equivalent = ".." if "DOTS" in failure.accepted else foreign.CHARACTERS[character]
         return Diagnostic(
             "E0106", f"`{character}` is not a supported operator", span_of(offending), f"expected `{equivalent}`"
-        )
+        ).replacing(equivalent)
     if character.isalnum() or unicodedata.category(character).startswith("M"):
         # The lexer has already consumed any ASCII prefix of the word.
         word_tokens = _find_adjacent_word_tokens(failure.tokens, failure.index)
@@ -94,7 +94,8 @@ def explain_foreign_operator(failure: Failure) -> Diagnostic | None:
     word = failure.tokens[failure.index + 1] if failure.index + 1 < len(failure.tokens) else None
     if offending.text == "\\" and word is not None and word.start == offending.end and word.text in foreign.BACKSLASHED:
         message = f"`\\{word.text}` is not a supported operator"
-        return Diagnostic("E0101", message, span_of(offending, word), f"expected `{foreign.BACKSLASHED[word.text]}`")
+        equivalent = foreign.BACKSLASHED[word.text]
+        return Diagnostic("E0101", message, span_of(offending, word), f"expected `{equivalent}`").replacing(equivalent)
     for length in (3, 2, 1):
         for back in range(length):
             start = offending.start - back
@@ -106,7 +107,12 @@ def explain_foreign_operator(failure: Failure) -> Diagnostic | None:
             span = Span(offending.line, offending.column - back, offending.line, offending.column - back + length)
             label = f"expected {instead.label}" if instead.label else f"expected {describe_expected(failure)}"
             message = f"`{sign}` is not a supported operator" if instead.label else f"`{sign}` is not supported here"
-            return Diagnostic("E0101", message, span, label, instead.help)
+            equivalent = foreign.OPERATORS.get(sign) if instead is foreign.SIGNS[sign] else None
+            equivalent = "-" if instead is foreign.DIFFERENCE else equivalent
+            if equivalent is not None and equivalent.isalpha():  # a word must not merge with its neighbours
+                neighbours = failure.text[start - 1 : start], failure.text[start + length : start + length + 1]
+                equivalent = equivalent.join(" " if character.isalnum() else "" for character in neighbours)
+            return Diagnostic("E0101", message, span, label, instead.help).replacing(equivalent)
     return None
 
 
@@ -153,13 +159,13 @@ def explain_wrong_assignment(failure: Failure) -> Diagnostic | None:
         hint = "`==` is a comparison, not a statement" if offending.text == "==" else ""
         return Diagnostic(
             "E0101", f"an assignment is written `:=`, not `{offending.text}`", span, "expected `:=`", hint
-        )
+        ).replacing(":=")
     if "EQUAL" in failure.accepted and offending.text == ":=":
         if failure.line and failure.line[0].text == "let":
             hint = "`let` takes `=`; `:=` assigns to a process variable"
         else:
             hint = "an initial value takes `=`; `:=` assigns to the variable in a handler"
-        return Diagnostic("E0101", "`:=` was not expected here", span, "expected `=`", hint)
+        return Diagnostic("E0101", "`:=` was not expected here", span, "expected `=`", hint).replacing("=")
     opened = open_brackets(failure.tokens[: failure.index])
     if offending.text == "=" and opened and failure.line[0].text in ("send", "broadcast"):
         hint = "pass arguments by position, in the order of the declaration"
@@ -172,7 +178,7 @@ def explain_wrong_assignment(failure: Failure) -> Diagnostic | None:
         )
     if "COMPARISON" in failure.accepted and offending.text in ("=", ":="):
         message = f"a comparison is written `==`, not `{offending.text}`"
-        return Diagnostic("E0101", message, span, "expected `==`")
+        return Diagnostic("E0101", message, span, "expected `==`").replacing("==")
     return None
 
 
@@ -191,9 +197,13 @@ def explain_misused_else(failure: Failure) -> Diagnostic | None:
         return None
     following = failure.tokens[index + 1] if index + 1 < len(failure.tokens) else None
     if following is not None and following.line == word.line and following.text == "if":
-        return Diagnostic("E0101", "`else if` is written `elif`", span_of(word, following), "expected `elif`")
+        return Diagnostic(
+            "E0101", "`else if` is written `elif`", span_of(word, following), "expected `elif`"
+        ).replacing("elif")
     if following is None or following.line > word.line:
-        return Diagnostic("E0101", "`:` is missing", span_after(word), "expected `:`", "write `else:`")
+        return Diagnostic("E0101", "`:` is missing", span_after(word), "expected `:`", "write `else:`").replacing(
+            ":", point_after(word)
+        )
     return None
 
 

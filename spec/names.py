@@ -11,7 +11,7 @@ from typing import assert_never
 
 from oneleader.spec import syntax
 from oneleader.spec.compound import CompoundType, Shape
-from oneleader.spec.diagnostics import Diagnostic, suggest_name
+from oneleader.spec.diagnostics import Diagnostic, find_similar_name, suggest_name
 from oneleader.spec.foreign import NAMES, suggest_native_name
 from oneleader.spec.protocol import CoveragePoint, Definition, Expression, Local, Message, ProcessKind
 from oneleader.spec.source import Source, Span
@@ -98,9 +98,11 @@ class Names:
     timed: bool = False
     """Whether the spec has a `timed` declaration."""
 
-    def report(self, code: str, message: str, span: Span, label: str = "", help: str = "") -> AlreadyReportedError:
+    def report(
+        self, code: str, message: str, span: Span, label: str = "", help: str = "", replacement: str | None = None
+    ) -> AlreadyReportedError:
         """Record a diagnostic, and return an exception that the caller can raise if it cannot continue."""
-        self.problems.append(Diagnostic(code, message, span, label, help))
+        self.problems.append(Diagnostic(code, message, span, label, help).replacing(replacement))
         return AlreadyReportedError()
 
     def require_timed_spec(self, what: str, span: Span) -> AlreadyReportedError:
@@ -178,15 +180,14 @@ class Names:
                 "",
                 f"to single out a process, use {alternatives}",
             )
-        hint = (
-            suggest_name(word.text, known, 0.8)
-            or suggest_native_name(word.text, what)
-            or suggest_name(word.text, known)
-        )
+        hint, replacement = suggest_native_name(word.text, what)
+        # The advice for a name from another language gives way only to a very close match.
+        if similar := find_similar_name(word.text, known, 0.8 if hint else 0.6):
+            hint, replacement = f"did you mean `{similar}`?", similar
         if not hint and known:
             hint = "available: " + ", ".join(f"`{name}`" for name in known[:8]) + (" ..." if len(known) > 8 else "")
         where = f" in `{of}`" if of else ""
-        return self.report(code, f"there is no {what} `{word}`{where}", word.span, "not declared", hint)
+        return self.report(code, f"there is no {what} `{word}`{where}", word.span, "not declared", hint, replacement)
 
 
 def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
@@ -318,10 +319,11 @@ def evaluate_initializer(tree: syntax.Expression, of: Type, names: Names) -> Val
             return evaluate_initializer(tree, inner, names)
         case syntax.SetLiteral((), _), SetType():
             return frozenset()
-    help = ""
+    help, replacement = "", None
     if isinstance(of, ProcessType):
         help = f"a variable that holds a process must start as `none`; declare it as `{of}?`"
     if isinstance(of, EnumType) and isinstance(tree, syntax.NameOf):
+        replacement = find_similar_name(tree.word.text, of.values)
         help = suggest_name(tree.word.text, of.values) or "its values are " + ", ".join(f"`{v}`" for v in of.values)
     if isinstance(of, SetType):
         help = "a set starts empty: `{}`"
@@ -330,9 +332,14 @@ def evaluate_initializer(tree: syntax.Expression, of: Type, names: Names) -> Val
         if (keyword == "none" and isinstance(of, OptionType)) or (
             keyword in ("true", "false") and isinstance(of, BoolType)
         ):
-            help = f"write `{keyword}`"
+            help, replacement = f"write `{keyword}`", keyword
     raise names.report(
-        "E0301", f"invalid initial value for type `{of}`", tree.span, f"expected a literal of type `{of}`", help
+        "E0301",
+        f"invalid initial value for type `{of}`",
+        tree.span,
+        f"expected a literal of type `{of}`",
+        help,
+        replacement,
     )
 
 

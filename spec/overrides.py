@@ -104,7 +104,7 @@ def _relocate_to_option(problem: Diagnostic, keyword: str, width: int) -> Diagno
     first = max(span.column - width, 1) if span.line == 1 else span.column
     last = max(span.end_column - width, first + 1) if span.end_line == 1 else span.end_column
     hint = re.sub(rf"`{keyword}( NAME)?: ", "`", problem.help)
-    return replace(problem, span=Span(span.line, first, span.end_line, last), help=hint)
+    return replace(problem, span=Span(span.line, first, span.end_line, last), help=hint, replacement=None)
 
 
 def _parse_single_line(text: str, option: str) -> syntax.File:

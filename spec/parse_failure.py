@@ -56,6 +56,11 @@ def span_of(token: Token, last: Token | None = None) -> Span:
     return Span(token.line, token.column, last.line, last.column + len(last.text))
 
 
+def point_after(token: Token) -> Span:
+    """Return the empty span at the end of a token, where text can be inserted."""
+    return Span(token.line, token.column + len(token.text), token.line, token.column + len(token.text))
+
+
 def span_after(token: Token) -> Span:
     """Return the one-column span just after `token`, to point at something that is missing."""
     column = token.column + len(token.text)

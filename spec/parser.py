@@ -22,7 +22,7 @@ from lark import Lark, Token, Tree, UnexpectedInput, UnexpectedToken
 from lark.exceptions import VisitError
 
 from oneleader.spec.cache import list_oldest, writable_cache
-from oneleader.spec.diagnostics import Diagnostic, SpecError, suggest_name
+from oneleader.spec.diagnostics import Diagnostic, SpecError, find_similar_name
 from oneleader.spec.immutable import immutable
 from oneleader.spec.invisible_chars import without_unseen
 from oneleader.spec.layout import GluedError, Layout, LayoutError, MisindentedError
@@ -30,6 +30,7 @@ from oneleader.spec.parse_failure import Failure, span_of
 from oneleader.spec.source import Source, Span
 from oneleader.spec.syntax import Comment, File, Item
 from oneleader.spec.syntax_errors import explain, is_misplaced_statement, without_line
+from oneleader.spec.text_file import decode_text
 from oneleader.spec.tokens import ITEM_WORDS, list_code_tokens, scan
 from oneleader.spec.tree import Builder
 
@@ -53,6 +54,12 @@ MAX_CACHED_TABLES = 8
 
 BYTE_ORDER_MARK = "\ufeff"
 
+_MAXIMUM_BYTES = 4 * (MAXIMUM_LENGTH + 1)
+"""A character, a line ending or a byte order mark takes at most four bytes in every supported encoding."""
+_TOO_LONG = Diagnostic(
+    "E0109", "the spec is too long", Span(1, 1, 1, 2), f"expected at most {MAXIMUM_LENGTH:,} characters"
+)
+
 
 @immutable
 class ItemText:
@@ -73,6 +80,20 @@ class ParseResult:
     items: tuple[tuple[ItemText, Item | None], ...]
     comments: tuple[Comment, ...]
     problems: tuple[Diagnostic, ...]
+
+
+def read_spec_bytes(path: Path) -> bytes:
+    """Read a spec file. Raise `SpecError` as soon as it is known to be too long, without reading the rest."""
+    with path.open("rb") as file:
+        content = file.read(_MAXIMUM_BYTES + 1)
+    if len(content) > _MAXIMUM_BYTES:
+        raise SpecError(Source(str(path), content[:80].decode(errors="replace")), (_TOO_LONG,))
+    return content
+
+
+def read_spec_text(path: Path) -> str:
+    """Read and decode a spec file. This can raise `SpecError`, `TextDecodeError` or `OSError`."""
+    return decode_text(read_spec_bytes(path), str(path))
 
 
 def parse(source: Source) -> File:
@@ -98,8 +119,7 @@ def parse_items(source: Source) -> ParseResult:
     possible.
     """
     if len(source.text) > MAXIMUM_LENGTH:
-        label = f"expected at most {MAXIMUM_LENGTH:,} characters, not {len(source.text):,}"
-        return ParseResult((), (), (Diagnostic("E0109", "the spec is too long", Span(1, 1, 1, 2), label),))
+        return ParseResult((), (), (_TOO_LONG,))
     items: list[tuple[ItemText, Item | None]] = []
     text, character_errors = without_unseen(normalize_text(source.text))
     problems = list(character_errors)
@@ -148,7 +168,13 @@ def _read_item(parser: Lark, item: ItemText, guess: bool) -> Read:
         if not isinstance(error.orig_exc, SpecError):
             raise
         return tuple(_suggest_reliable(problem, item) for problem in error.orig_exc.diagnostics)
-    return tuple(replace(problem, span=_shift_span(problem.span, item.first_line - 1)) for problem in problems)
+    return tuple(_shift_diagnostic(problem, item.first_line - 1) for problem in problems)
+
+
+def _shift_diagnostic(problem: Diagnostic, lines: int) -> Diagnostic:
+    fix = problem.replacement
+    shifted = None if fix is None else replace(fix, span=_shift_span(fix.span, lines))
+    return replace(problem, span=_shift_span(problem.span, lines), replacement=shifted)
 
 
 def _suggest_reliable(problem: Diagnostic, item: ItemText) -> Diagnostic:
@@ -267,9 +293,10 @@ def _diagnose(error: UnexpectedInput | LayoutError, text: str, guess: bool) -> D
         return Diagnostic("E0103", "the indentation does not match any enclosing block", span, label)
     if isinstance(error, GluedError):
         word = tokens[index]
-        hint = suggest_name(word.text, ITEM_WORDS) if index == 0 else ""
-        label = "" if hint else f"expected a space after `{error.token}`"
-        return Diagnostic("E0101", f"`{word.text}` was not expected here", span_of(word), label, hint)
+        message = f"`{word.text}` was not expected here"
+        if index == 0 and (keyword := find_similar_name(word.text, ITEM_WORDS)):
+            return Diagnostic("E0101", message, span_of(word), "", f"did you mean `{keyword}`?").replacing(keyword)
+        return Diagnostic("E0101", message, span_of(word), f"expected a space after `{error.token}`")
     kind = error.token.type if isinstance(error, UnexpectedToken) else ""
     ended = kind in ("_NL", "_DEDENT", "$END")
     failure = Failure(

@@ -7,6 +7,7 @@ insertion) that lets the parser get further.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
@@ -17,6 +18,7 @@ from oneleader.spec.parse_failure import (
     WITH_STATEMENTS,
     Failure,
     describe_expected,
+    point_after,
     span_after,
     span_of,
     suggest_syntax,
@@ -70,7 +72,20 @@ def _add_translation(diagnostic: Diagnostic, failure: Failure) -> Diagnostic:
     if not line or _label_covers_translation(diagnostic, failure, line):
         return diagnostic
     explained = diagnostic.help and not diagnostic.help.startswith(("write `", "did you mean"))
-    return replace(diagnostic, help=f"{diagnostic.help}\nwrite `{line}`" if explained else f"write `{line}`")
+    hint = f"{diagnostic.help}\nwrite `{line}`" if explained else f"write `{line}`"
+    has_placeholder = not set(re.findall(r"\b[A-Z][A-Z_]+\b", line)) <= {token.text for token in failure.line}
+    return replace(diagnostic, help=hint).replacing(
+        None if has_placeholder else line, _locate_translation(failure, line)
+    )
+
+
+def _locate_translation(failure: Failure, translation: str) -> Span:
+    """Return the part of the offending line that was translated. A comment stays, unless its `#` meant `!=`."""
+    first = failure.line[0]
+    written = failure.text.split("\n")[first.line - 1]
+    code, _, _ = written.partition("#")
+    translated = written if translation.count("!=") > code.count("!=") and "#" in written else code
+    return Span(first.line, len(written) - len(written.lstrip()) + 1, first.line, len(translated.rstrip()) + 1)
 
 
 def _label_covers_translation(diagnostic: Diagnostic, failure: Failure, line: str) -> bool:
@@ -131,7 +146,7 @@ def _explain_bracket(failure: Failure) -> Diagnostic | None:
                 span_of(token_at_error),
                 f"expected `{closer}`",
                 _format_location(where, opened[-1], failure),
-            )
+            ).replacing(closer)
         return None
     if not opened or (
         token_at_error is not None and token_at_error.line == opened[-1].line and token_at_error.text != ":="
@@ -179,7 +194,9 @@ def _explain_indentation(failure: Failure) -> Diagnostic | None:
     if failure.indented:
         if before is not None and _reach_after_inserting(failure, before.end, ":") > failure.index + 1:
             hint = suggest_syntax(failure.tokens, before)
-            return Diagnostic("E0101", "`:` is missing", span_after(before), "expected `:`", hint)
+            return Diagnostic("E0101", "`:` is missing", span_after(before), "expected `:`", hint).replacing(
+                ":", point_after(before)
+            )
         message = "this line is indented, but no block begins here"
         return Diagnostic("E0103", message, whole_indentation, "unexpected indentation")
     if "_INDENT" in failure.accepted and before is not None and offending.line > before.line:
@@ -250,11 +267,11 @@ def _try_respelling(failure: Failure) -> Diagnostic | None:
         return None
     index, token, word = best
     if index == 0:
-        return _explain_unknown_item(failure, token, f"did you mean `{word}`?")
+        return _explain_unknown_item(failure, token, word)
     label = f"expected {describe_expected(failure)}" if index == failure.index else f"expected `{word}`"
     return Diagnostic(
         "E0101", f"`{token.text}` was not expected here", span_of(token), label, f"did you mean `{word}`?"
-    )
+    ).replacing(word)
 
 
 def _try_replacing_symbol(failure: Failure) -> Diagnostic | None:
@@ -272,7 +289,7 @@ def _try_replacing_symbol(failure: Failure) -> Diagnostic | None:
     message = f"`{offending.text}` was not expected here"
     return Diagnostic(
         "E0101", message, span_of(offending), f"expected `{sign}`", suggest_syntax(failure.tokens, failure.line[0])
-    )
+    ).replacing(sign)
 
 
 def _try_inserting_token(failure: Failure) -> Diagnostic | None:
@@ -295,7 +312,11 @@ def _try_inserting_token(failure: Failure) -> Diagnostic | None:
         return None
     span = span_after(before) if failure.ended or offending is None else span_of(offending)
     label = f"expected `{best}`" + ("" if span == span_after(before) else " before this")
-    return Diagnostic("E0101", f"`{best}` is missing", span, label, suggest_syntax(failure.tokens, failure.line[0]))
+    hint = suggest_syntax(failure.tokens, failure.line[0])
+    text = best if best in (":", ",", *CLOSING) else f" {best}"
+    if offending is not None and offending.start == before.end and text != best:
+        text += " "
+    return Diagnostic("E0101", f"`{best}` is missing", span, label, hint).replacing(text, point_after(before))
 
 
 def _select_best_repair(reached: Mapping[str, int], threshold: int) -> str | None:
@@ -322,7 +343,7 @@ def _explain_generic(failure: Failure) -> Diagnostic:
         return Diagnostic("E0101", "the input is empty", Span(1, 1, 1, 2), label)
     if failure.index == 0:
         known = get_close_matches(offending.text, ITEM_WORDS, n=1, cutoff=0.6)
-        return _explain_unknown_item(failure, offending, f"did you mean `{known[0]}`?" if known else "")
+        return _explain_unknown_item(failure, offending, known[0] if known else None)
     return Diagnostic("E0101", f"`{offending.text}` was not expected here", span_of(offending), label, hint)
 
 
@@ -331,13 +352,14 @@ def _form_has_expected_token(hint: str, failure: Failure) -> bool:
     return not {expected.spelling(terminal) for terminal in failure.accepted}.isdisjoint(hint.split())
 
 
-def _explain_unknown_item(failure: Failure, first: Token, hint: str) -> Diagnostic:
+def _explain_unknown_item(failure: Failure, first: Token, keyword: str | None) -> Diagnostic:
     if is_misplaced_statement(failure.tokens):
         hint = "indent it by four spaces for each enclosing block"
         return Diagnostic(
             "E0103", "a statement cannot appear at the top level", span_of(first), "expected a declaration", hint
         )
-    return Diagnostic("E0101", f"unknown declaration `{first.text}`", span_of(first), f"expected {expected.ITEM}", hint)
+    message, hint = f"unknown declaration `{first.text}`", f"did you mean `{keyword}`?" if keyword else ""
+    return Diagnostic("E0101", message, span_of(first), f"expected {expected.ITEM}", hint).replacing(keyword)
 
 
 RULES: tuple[Callable[[Failure], Diagnostic | None], ...] = (

@@ -10,7 +10,7 @@ from oneleader.spec.types import EnumType, OptionType, SetType, Type, is_number
 
 
 def as_condition(tree: syntax.Expression, of: Type, names: Names) -> str:
-    """Suggest an explicit comparison for a set, number or option that is used as a truth value."""
+    """Return the explicit comparison for a set, number or option that is used as a truth value, if there is one."""
     if not isinstance(tree, syntax.NameOf | syntax.FieldOf | syntax.IndexOf):
         return ""
     if isinstance(of, SetType):
@@ -21,7 +21,7 @@ def as_condition(tree: syntax.Expression, of: Type, names: Names) -> str:
         empty_value = "0"
     else:
         empty_value = ""
-    return f"write `{names.text(tree.span)} != {empty_value}`" if empty_value else ""
+    return f"{names.text(tree.span)} != {empty_value}" if empty_value else ""
 
 
 def advise_on_indexed_state(tree: syntax.IndexOf, place: Context, names: Names) -> str:

@@ -38,9 +38,11 @@ def is_assignable(actual: Type, wanted: Type) -> bool:
     return actual == wanted
 
 
-def report_mismatch(actual: Type, wanted: str, span: Span, names: Names, help: str = "") -> AlreadyReportedError:
+def report_mismatch(
+    actual: Type, wanted: str, span: Span, names: Names, help: str = "", replacement: str | None = None
+) -> AlreadyReportedError:
     """Report a type mismatch and return the exception for the caller to raise."""
-    return names.report("E0304", f"unexpected type `{actual}`", span, f"expected {wanted}", help)
+    return names.report("E0304", f"unexpected type `{actual}`", span, f"expected {wanted}", help, replacement)
 
 
 def count(

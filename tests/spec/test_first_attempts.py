@@ -12,6 +12,9 @@ from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.parser import parse
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
+from oneleader.tools.lsp.rename import replace_spans
+from tests.golden import assert_golden
+from tests.paths import ROOT
 from tests.spec.first_attempts import ATTEMPTS, BASE, Attempt
 
 
@@ -39,21 +42,30 @@ def test_first_diagnostic_suggests_the_fix(title: str) -> None:
     assert ATTEMPTS[title].told in f"{first.message} {first.label} {first.help}"
 
 
-@pytest.mark.parametrize("title", ATTEMPTS)
-def test_applying_suggested_fix_clears_the_error(title: str) -> None:
-    """Where the message has the whole line, or the word to write in the place of the one that is marked."""
-    text = attempted(ATTEMPTS[title])
-    first = problems(text)[0]
-    line = re.search(r"^(?:written|here:) `(.+)`$", first.help, re.MULTILINE)
-    if line is None or re.search(r"\b[A-Z]{2,}\b", line[1]):
-        return
-    lines = text.split("\n")
-    written, span = lines[first.span.line - 1], first.span
-    whole = first.code.startswith("E01") or first.code == "E0204"
-    indentation = written[: len(written) - len(written.lstrip())]
-    mended = indentation + line[1] if whole else written[: span.column - 1] + line[1] + written[span.end_column - 1 :]
-    lines[first.span.line - 1] = mended
-    assert [problem for problem in problems("\n".join(lines)) if problem.span.line == span.line] == []
+@pytest.fixture(scope="module")
+def corrections() -> dict[str, tuple[str, int]]:
+    """Return the corrected text and the corrected line's number for each attempt whose diagnostic has a replacement."""
+    texts = {title: attempted(attempt) for title, attempt in ATTEMPTS.items()}
+    fixes = {title: problems(text)[0].replacement for title, text in texts.items()}
+    return {
+        title: (replace_spans(texts[title], (fix.span,), fix.text), fix.span.line)
+        for title, fix in fixes.items()
+        if fix
+    }
+
+
+def test_applying_suggested_fix_clears_the_error(corrections) -> None:
+    remaining = {
+        title: [problem.message for problem in problems(text) if problem.span.line == line]
+        for title, (text, line) in corrections.items()
+    }
+    assert {title: messages for title, messages in remaining.items() if messages} == {}
+
+
+def test_suggested_fixes_match_golden(corrections) -> None:
+    """A diagnostic that loses its replacement would otherwise drop out of the test above unnoticed."""
+    lines = [f"{title!r} -> {text.splitlines()[line - 1].strip()}\n" for title, (text, line) in corrections.items()]
+    assert_golden(ROOT / "tests" / "spec" / "golden" / "suggested_fixes.txt", "".join(lines))
 
 
 FORMS = sorted(

@@ -235,7 +235,7 @@ def _relocate(diagnostic: Diagnostic, line: int, columns: int) -> Diagnostic:
     span = diagnostic.span
     first = max(span.column - columns, 1) if span.line == line else 1
     last = max(span.end_column - columns, first + 1) if span.end_line == line else first + 1
-    return replace(diagnostic, span=replace(span, line=1, column=first, end_line=1, end_column=last))
+    return replace(diagnostic, span=replace(span, line=1, column=first, end_line=1, end_column=last), replacement=None)
 
 
 def _explain_causes(chosen: Setup, name: str, notify: ProgressCallback) -> str:
