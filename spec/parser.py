@@ -23,6 +23,7 @@ from lark.exceptions import VisitError
 
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.diagnostics import Diagnostic, SpecError, find_similar_name
+from oneleader.spec.early_limits import MAXIMUM_DEPTH, count_declarations, find_deep_bracket, report_too_deep
 from oneleader.spec.immutable import immutable
 from oneleader.spec.invisible_chars import without_unseen
 from oneleader.spec.layout import GluedError, Layout, LayoutError, MisindentedError
@@ -33,9 +34,6 @@ from oneleader.spec.syntax_errors import explain, is_misplaced_statement, withou
 from oneleader.spec.text_file import decode_text
 from oneleader.spec.tokens import ITEM_WORDS, list_code_tokens, scan
 from oneleader.spec.tree import Builder
-
-MAXIMUM_DEPTH = 100
-"""The maximum nesting depth of expressions and blocks. It exceeds any readable spec and fits well in the stack."""
 
 MAXIMUM_LENGTH = 200_000
 """The maximum length of a spec in characters. Longer specs would take too long to parse."""
@@ -122,6 +120,8 @@ def parse_items(source: Source) -> ParseResult:
         return ParseResult((), (), (_TOO_LONG,))
     items: list[tuple[ItemText, Item | None]] = []
     text, character_errors = without_unseen(normalize_text(source.text))
+    if too_many := tuple(count_declarations(text)):
+        return ParseResult((), (), too_many)
     problems = list(character_errors)
     missing_block = False
     for item in _split_items(text):
@@ -153,6 +153,8 @@ def normalize_text(text: str) -> str:
 @lru_cache(maxsize=1024)  # An editor and the prover parse many versions of a spec, which share most declarations.
 def _read_item(parser: Lark, item: ItemText, guess: bool) -> Read:
     """Parse one declaration and return its syntax tree or its errors. If `guess` is true, try to suggest repairs."""
+    if (bracket := find_deep_bracket(item.text)) is not None:
+        return (report_too_deep(_shift_span(bracket, item.first_line - 1)),)
     problems = _check_indentation(item)
     try:
         tree = parser.parse(item.text)
@@ -260,8 +262,7 @@ def check_depth(tree: Tree[Token]) -> list[Diagnostic]:
             return []
     meta = level[0].meta
     span = Span(1, 1, 1, 2) if meta.empty else Span(meta.line, meta.column, meta.line, meta.column + 1)
-    hint = "move a part of it into a `define` or a `procedure`"
-    return [Diagnostic("E0109", f"nested more than {MAXIMUM_DEPTH} levels deep", span, "too deep", hint)]
+    return [report_too_deep(span)]
 
 
 def _collect_syntax_errors(error: UnexpectedInput | LayoutError, text: str, guess: bool) -> list[Diagnostic]:

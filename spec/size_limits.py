@@ -41,9 +41,6 @@ LOOPS = (Quantification, Comprehension, MessageQuantification, LeaderQuantificat
 MAX_INPUT_COMBINATIONS = 10_000
 """The maximum number of argument combinations of one input, all of which the checker and simulator try."""
 
-MAX_MESSAGES = 100
-MAX_HANDLERS = 500
-
 
 @immutable
 class Extent:
@@ -83,12 +80,6 @@ def measure_extent(whole: object, known: ExtentTable) -> Extent:
 
 def check_size_limits(protocol: Protocol) -> Iterator[Diagnostic]:
     """Yield an error for each size limit that the protocol exceeds. The protocol must be free of recursion."""
-    for declared, limit, what in (
-        (protocol.messages, MAX_MESSAGES, "messages"),
-        (protocol.handlers, MAX_HANDLERS, "handlers"),
-    ):
-        for declaration in declared[limit : limit + 1]:
-            yield Diagnostic("E0109", f"more than {limit} {what}", declaration.span, "this exceeds the limit")
     for size, span in _iter_extents(protocol):
         yield from _check_extent(size, span)
     for handler in protocol.handlers:

@@ -4,6 +4,7 @@ import tracemalloc
 
 import pytest
 
+from oneleader.spec import parser
 from oneleader.tools.lease.config import documents
 from tests.support.commands import BAD_INPUT, run_cli
 
@@ -28,6 +29,23 @@ def test_yaml_beyond_a_limit_is_refused_before_it_is_read(text, limit, tmp_path,
     monkeypatch.setattr(documents._Reader, "read_node", lambda *_: None)
     (tmp_path / "big.yaml").write_text(text, encoding="utf-8")
     result = run_cli("lease", "kubernetes", "--from", tmp_path / "big.yaml")
+    assert result.returncode == BAD_INPUT
+    assert limit in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("text", "limit"),
+    [
+        ("".join(f"message m{n}()\n" for n in range(5000)), "100 messages"),
+        ("".join(f"action a{n}: pass\n" for n in range(5000)), "500 handlers"),
+        (f"safety s: {'(' * 50_000}true{')' * 50_000}\n", "100 levels"),
+    ],
+    ids=["messages", "handlers", "brackets"],
+)
+def test_spec_beyond_a_limit_is_refused_before_it_is_parsed(text, limit, tmp_path, monkeypatch):
+    monkeypatch.setattr(parser, "build_parser", lambda: None)
+    (tmp_path / "big.elect").write_text(text, encoding="utf-8")
+    result = run_cli("check", tmp_path / "big.elect")
     assert result.returncode == BAD_INPUT
     assert limit in result.stderr
 
