@@ -107,13 +107,18 @@ def explain_foreign_operator(failure: Failure) -> Diagnostic | None:
             span = Span(offending.line, offending.column - back, offending.line, offending.column - back + length)
             label = f"expected {instead.label}" if instead.label else f"expected {describe_expected(failure)}"
             message = f"`{sign}` is not a supported operator" if instead.label else f"`{sign}` is not supported here"
-            equivalent = foreign.OPERATORS.get(sign) if instead is foreign.SIGNS[sign] else None
-            equivalent = "-" if instead is foreign.DIFFERENCE else equivalent
-            if equivalent is not None and equivalent.isalpha():  # a word must not merge with its neighbours
-                neighbours = failure.text[start - 1 : start], failure.text[start + length : start + length + 1]
-                equivalent = equivalent.join(" " if character.isalnum() else "" for character in neighbours)
-            return Diagnostic("E0101", message, span, label, instead.help).replacing(equivalent)
+            operator = _translate_operator(sign, instead, failure.text[:start], failure.text[start + length :])
+            return Diagnostic("E0101", message, span, label, instead.help).replacing(operator)
     return None
+
+
+def _translate_operator(sign: str, advice: Suggestion, before: str, after: str) -> str:
+    """Return the text that replaces a foreign operator, or an empty string if its meaning here has no equivalent."""
+    if advice is foreign.DIFFERENCE:
+        return "-"
+    operator = foreign.OPERATORS.get(sign, "") if advice is foreign.SIGNS[sign] else ""
+    left, right = (" " if operator.isalpha() and neighbour.isalnum() else "" for neighbour in (before[-1:], after[:1]))
+    return left + operator + right
 
 
 def _disambiguate_symbol(sign: str, failure: Failure) -> Suggestion:
