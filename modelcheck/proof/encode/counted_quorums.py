@@ -65,6 +65,12 @@ def build_intersection_obligation(setting: Setting, one: QuorumSystem, other: Qu
     return QuorumObligation(f"{names[0]}-meets-{names[1]}-of-{kind}", title, text)
 
 
+def build_majority_obligation(setting: Setting, system: QuorumSystem) -> QuorumObligation:
+    """Return the obligation that every quorum has more than half of the processes. Raises UnprovableError."""
+    text = _render_counting_query(setting, system, system, "(= {a} {b})", "(<= (* 2 a) n)")
+    return QuorumObligation(f"quorums-of-{system.kind}-are-majorities", "every quorum is a majority", text)
+
+
 def _render_counting_query(
     setting: Setting, one: QuorumSystem, other: QuorumSystem, related: str, wrong: str, first: str = "{one}"
 ) -> str:

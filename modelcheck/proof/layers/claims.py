@@ -1,0 +1,46 @@
+"""State in words what the runtime's guarantees claim and assume.
+
+A certificate's `report.md` quotes the claims and the assumptions, so rewording them needs a new certificate version.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.spec.protocol import Protocol
+
+CLAIMS = {
+    Guarantee.EXCLUSIVE: "at most one leader acts at a time, and never with a lower token than an earlier one",
+    Guarantee.REJOIN: "a node that loses its disk can rejoin, and no term gets a second leader",
+}
+ASSUMPTIONS = {
+    Guarantee.EXCLUSIVE: (
+        "every node runs with `exclusive`, and its clock stays within `clock-drift`",
+        "a leadership block ends within `cleanup` of losing its lease, which a paused process may not",
+    ),
+    Guarantee.REJOIN: (
+        "a node without its state file reaches a peer that remembers it within one second of starting",
+        "the peers that a restored node reaches remember a later write than its backup has",
+        "at most one process runs under each name at a time",
+    ),
+}
+CONSEQUENCES = {
+    Guarantee.EXCLUSIVE: "there may be more than one leader at a time",
+    Guarantee.REJOIN: "a node cannot rejoin under its name after it loses its disk",
+}
+
+
+def describe_claim(guarantee: Guarantee, largest: int | None) -> str:
+    """State a guarantee, with the numbers of nodes that it covers."""
+    return f"{CLAIMS[guarantee]} ({'any number of' if largest is None else f'up to {largest}'} nodes)"
+
+
+def describe_unmet(protocol: Protocol, results: Iterable[GuaranteeResult]) -> Iterator[str]:
+    """Explain each guarantee that was not proved for a spec whose nodes would be expected to have it."""
+    if protocol.leader is None or protocol.leader.confirmed_by is None:
+        return
+    for result in results:
+        # Changing members replace a node instead of letting it rejoin.
+        if result.unmet and (result.guarantee is Guarantee.EXCLUSIVE or result.largest is None):
+            yield f"{CONSEQUENCES[result.guarantee]}, because it is not proved that {result.unmet}"

@@ -1,0 +1,286 @@
+"""Assemble the obligations of each guarantee for a spec, and discharge them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from enum import Enum
+from functools import lru_cache, reduce
+
+from oneleader.modelcheck.proof.encode.counted_quorums import build_intersection_obligation, build_majority_obligation
+from oneleader.modelcheck.proof.encode.logic import (
+    BOOL,
+    TRUE,
+    Term,
+    apply,
+    arithmetic,
+    choice,
+    conjunction,
+    implication,
+    less,
+    number,
+)
+from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, render_obligation
+from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
+from oneleader.modelcheck.proof.encode.steps import encode_steps
+from oneleader.modelcheck.proof.encode.units import Unit
+from oneleader.modelcheck.proof.encode.values import Members, at_most_one
+from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
+from oneleader.modelcheck.proof.layers.model import Model, build_model_obligations
+from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
+from oneleader.modelcheck.proof.layers.rejoin import Rejoin
+from oneleader.modelcheck.proof.layers.roles import UnmetError, find_election_roles, find_membership_roles
+from oneleader.modelcheck.proof.layers.spec_obligations import (
+    Obligations,
+    is_stamped_consistently,
+    require_election,
+    require_membership,
+    require_token_order,
+)
+from oneleader.modelcheck.proof.layers.spec_step import NodeState, SpecStep
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.size_problem import ObligationFile
+from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
+from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
+from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.protocol import Fault, FaultKind, Protocol
+
+MAX_CHANGING_SIZE = 5
+"""The most nodes, members or not, for which the steps of a spec with changing members are checked."""
+SAMPLE_SIZE = 3
+"""The size at which to look for a counterexample. For any number of nodes, a false obligation only times out."""
+QUICK_SECONDS, SECONDS = 0.5, 60.0
+"""The time limits of a first attempt and of the final one. A query that holds takes milliseconds."""
+
+DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most the ratio of the lease model
+(set-logic ALL)
+(declare-const drift Real) (declare-const ratio Real) (declare-const time Real)
+(declare-const fast Real) (declare-const slow Real)
+(assert (and (<= 0 drift) (< drift 1) (<= 0 time) (= (* ratio (- 1 drift)) (+ 1 drift))))
+(assert (and (<= fast (* (+ 1 drift) time)) (<= (* (- 1 drift) time) slow)))
+(assert (not (and (<= 1 ratio) (<= 0 slow) (<= fast (* ratio slow)))))
+(check-sat)
+"""
+NEAR_LEMMA = """; majorities of two sets that differ by at most one node intersect
+(set-logic ALL)
+; The smaller set has n nodes, and the larger one has `extra` more. The majorities have a and b of the n nodes.
+(declare-const n Int) (declare-const extra Int) (declare-const a Int) (declare-const b Int)
+(assert (and (<= 0 extra) (<= extra 1) (> (* 2 a) n) (> (* 2 (+ b extra)) (+ n extra)) (<= (+ a b) n)))
+(check-sat)
+"""
+
+
+class Guarantee(Enum):
+    """A guarantee of the runtime. The values appear in certificates and in JSON."""
+
+    EXCLUSIVE = "one-leader-at-a-time"
+    REJOIN = "rejoin"
+
+
+@immutable
+class GuaranteeResult:
+    """Whether a guarantee is proved for a spec.
+
+    `unmet` is the first obligation that was not proved, or empty. `largest` is the largest number of nodes that the
+    proof covers, or None for any number.
+    """
+
+    guarantee: Guarantee
+    unmet: str
+    largest: int | None
+
+
+def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:
+    """Return the guarantees that the runtime could give for a spec. The lease layer needs `confirmed by`."""
+    if protocol.leader is None:
+        return ()
+    return (Guarantee.REJOIN,) if protocol.leader.confirmed_by is None else tuple(Guarantee)
+
+
+def find_largest_size(protocol: Protocol) -> int | None:
+    """Return the largest number of nodes that the guarantees cover for a spec, or None for any number."""
+    return MAX_CHANGING_SIZE if _changes_members(protocol) else None
+
+
+def prove_guarantees(protocol: Protocol, *, with_models: bool = True) -> tuple[GuaranteeResult, ...]:
+    """Check a spec's obligations for each guarantee. Unless `with_models` is false, also prove the models.
+
+    Raises:
+        MissingSolverError: Z3 is not installed.
+    """
+    results = []
+    for guarantee in list_guarantees(protocol):
+        unmet = _check_spec(protocol, guarantee)
+        if with_models and not unmet:
+            unmet = _find_unproved(list(_build_general_obligations(protocol, guarantee)), lambda: ())
+        results.append(GuaranteeResult(guarantee, unmet, find_largest_size(protocol)))
+    return tuple(results)
+
+
+def build_guarantee_obligations(protocol: Protocol, guarantee: Guarantee) -> tuple[ObligationFile, ...]:
+    """Return every obligation of a guarantee. Raises UnmetError if the spec does not even have the required form."""
+    if guarantee not in list_guarantees(protocol):
+        raise UnmetError("the `leader` declaration has `confirmed by`")
+    return (*_build_general_obligations(protocol, guarantee), *_build_spec_obligations(protocol, guarantee))
+
+
+def _changes_members(protocol: Protocol) -> bool:
+    return find_local_quorum(protocol) is not None or any(True for _ in find_founder_variables(protocol))
+
+
+# Solving -------------------------------------------------------------------------------------------------------------
+
+
+@lru_cache(maxsize=8)  # `report` both generates and proves.
+def _check_spec(protocol: Protocol, guarantee: Guarantee) -> str:
+    try:
+        files = _build_spec_obligations(protocol, guarantee)
+        return _find_unproved(files, lambda: _build_spec_obligations(protocol, guarantee, (SAMPLE_SIZE,)))
+    except UnmetError as problem:
+        return str(problem)
+
+
+def _find_unproved(files: Sequence[ObligationFile], build_samples: Callable[[], Sequence[ObligationFile]]) -> str:
+    """Return the first goal that is not proved, or an empty string. The speed of the machine does not affect it."""
+    with open_z3_pool(1) as pool:
+
+        def list_failures(file: ObligationFile, seconds: float) -> list[tuple[str, str]]:
+            answers = [answer for answer, _ in pool.submit(z3_answers, file.text, seconds, True).result()]
+            answers += ["no answer"] * (len(file.goals) - len(answers))
+            return [(goal, answer) for goal, answer in zip(file.goals, answers, strict=True) if answer != UNSAT]
+
+        first = next((index for index, file in enumerate(files) if list_failures(file, QUICK_SECONDS)), None)
+        for file in () if first is None else (*build_samples(), *files[first:]):
+            for goal, _ in list_failures(file, SECONDS):
+                return goal
+    return ""
+
+
+# Obligations ---------------------------------------------------------------------------------------------------------
+
+
+def _build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iterator[ObligationFile]:
+    """Yield the obligations that do not mention the spec."""
+    models: tuple[Model, ...] = (Rejoin(),)
+    if guarantee is Guarantee.EXCLUSIVE:
+        yield _make_lemma("drift", DRIFT_LEMMA)
+        models = (Lease(),)
+        if _changes_members(protocol):
+            yield _make_lemma("near-majorities", NEAR_LEMMA)
+            models = LeaseTiming(), Reconfiguration()
+    for model in models:
+        yield from build_model_obligations(model)
+
+
+def _make_lemma(name: str, script: str) -> ObligationFile:
+    title = script.partition("\n")[0].removeprefix("; ")
+    return ObligationFile(name, title, script, (title,))
+
+
+def _build_spec_obligations(
+    protocol: Protocol, guarantee: Guarantee, sizes: Sequence[int | None] = ()
+) -> list[ObligationFile]:
+    """Return the obligations on a spec, by default for all the sizes that a guarantee covers. Raises UnmetError."""
+    largest = find_largest_size(protocol)
+    files: list[ObligationFile] = []
+    try:
+        for size in sizes or ((None,) if largest is None else range(1, largest + 1)):
+            # The runtime restarts nodes and loses messages, whatever the spec assumes.
+            setting = Setting(protocol, (size,) * len(protocol.kinds), WEAKEST_NETWORK, (Fault(FaultKind.RESTART),))
+            files += _build_size_obligations(setting, guarantee, f"spec-{size or 'any'}")
+    except UnprovableError as problem:
+        raise UnmetError(f"the spec avoids {problem.reason}, which this proof does not support") from None
+    return files
+
+
+def _build_size_obligations(setting: Setting, guarantee: Guarantee, prefix: str) -> Iterator[ObligationFile]:
+    protocol = setting.protocol
+    assert protocol.leader is not None
+    kind = protocol.leader.kind
+    is_changing = _changes_members(protocol)
+    election = find_election_roles(protocol) if is_changing or guarantee is Guarantee.REJOIN else None
+    membership = None
+    if election is not None and guarantee is Guarantee.REJOIN:
+        durable = {
+            variable.name for variable in protocol.kind(kind).variables if variable.durable and not variable.given
+        }
+        if is_changing or durable != {election.term, election.vote}:
+            raise UnmetError("the members are fixed, and only the term and the vote are durable")
+    elif election is not None:
+        membership = find_membership_roles(protocol, election)
+
+    def require(step: SpecStep) -> Obligations:
+        if guarantee is Guarantee.EXCLUSIVE:
+            yield from require_token_order(step)
+        if election is not None:
+            yield from require_election(step, election)
+            if membership is not None:
+                yield from require_membership(step, election, membership)
+
+    cache: dict[object, str] = {}
+
+    def render(obligation: Obligation) -> ObligationFile:
+        text = render_obligation(setting, obligation, {}, cache)
+        return ObligationFile(obligation.name, obligation.title, text, tuple(goal.text for goal in obligation.goals))
+
+    if membership is not None:
+        yield render(_require_own_majority(setting, membership.members, prefix))
+    elif setting.any_number:
+        yield from _build_quorum_obligations(setting, guarantee, prefix)
+    for index, unit in enumerate(encode_steps(setting, base_view(setting)), 1):
+        if unit.actor != kind:
+            continue
+        step = SpecStep(setting, unit)
+        required = (Goal("requirement", f"{text} ({_locate(unit)})", formula) for text, formula in require(step))
+        hypotheses = []
+        if election is not None:
+            vote = Members(kind, step.before.nodes(election.vote))
+            hypotheses.append(Goal("type", "the vote is one node or none", at_most_one(setting, vote)))
+        if membership is not None:
+            hypotheses.append(
+                Goal("stamp", "the stamp fits the term", is_stamped_consistently(step.before, membership))
+            )
+        if goals := tuple(goal for goal in required if goal.formula is not TRUE):
+            title = f"the spec meets the requirements in: {unit.name}"
+            yield render(Obligation(f"{prefix}-step-{index:02}", title, tuple(hypotheses), unit, goals))
+
+
+def _locate(unit: Unit) -> str:
+    if unit.handler is None or unit.step is StepKind.RESTART:
+        return f"when {unit.name}"
+    return f"in the handler on line {unit.handler.span.line}"
+
+
+def _build_quorum_obligations(setting: Setting, guarantee: Guarantee, prefix: str) -> Iterator[ObligationFile]:
+    """Yield what the encoding assumes about quorums, and what the guarantee needs of the leader's."""
+    assert setting.protocol.leader is not None
+    kind = setting.protocol.leader.kind
+    systems = [system for system in setting.quorum_systems.values() if system.is_built_in and system.kind == kind]
+    if not systems:
+        raise UnmetError(f"the spec uses a `quorum` of {kind}s")
+    obligations = [build_intersection_obligation(setting, systems[0], systems[0]), *build_quorum_obligations(setting)]
+    if guarantee is Guarantee.REJOIN:
+        obligations.append(build_majority_obligation(setting, systems[0]))
+    for name, title, script in dict.fromkeys(obligations):
+        yield ObligationFile(f"{prefix}-{name}", title, script, (title,))
+
+
+def _require_own_majority(setting: Setting, members: str, prefix: str) -> Obligation:
+    kind = setting.protocol.kinds[0].name
+    state = NodeState(setting, base_view(setting), kind)
+    is_member = state.nodes(members)
+
+    def is_chosen(node: Term) -> Term:
+        return apply("chosen", BOOL, node)
+
+    def count(holds: Callable[[Term], Term], weight: int) -> Term:
+        terms = (choice(holds(node), number(weight), number(0)) for node in setting.processes[kind])
+        return reduce(lambda left, right: arithmetic("+", left, right), terms)
+
+    is_majority = less(count(is_member, 1), count(lambda node: conjunction((is_member(node), is_chosen(node))), 2))
+    title = "every quorum is a majority of the node's members"
+    goal = Goal("requirement", title, implication(state.is_quorum(is_chosen), is_majority))
+    functions = (("chosen", (process_sort(kind),), BOOL), (state.me.name, (), process_sort(kind)))
+    return Obligation(f"{prefix}-majority", title, (), None, (goal,), functions)

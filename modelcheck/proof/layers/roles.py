@@ -1,0 +1,162 @@
+"""Find the variables and messages of a spec that play the parts of an abstract election.
+
+A role is only a guess from the spec's syntax. The obligations decide whether it is right.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from oneleader.spec.immutable import immutable
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import (
+    Apply,
+    Assign,
+    Broadcast,
+    Call,
+    Compare,
+    Comparison,
+    Constant,
+    Expression,
+    Handler,
+    OnMessage,
+    OnTimeout,
+    Protocol,
+    Read,
+    Send,
+    Timer,
+)
+from oneleader.spec.types import NatType, OptionType, ProcessType
+
+
+class UnmetError(Exception):
+    """A spec does not meet an obligation. The message states the obligation as a short clause."""
+
+
+@immutable
+class ElectionRoles:
+    """The names of the variables for the term, the vote and the voters, and of the message that carries a vote."""
+
+    term: str
+    vote: str
+    voters: str
+    ballot: str
+    is_candidate: Expression
+
+
+@immutable
+class MembershipRoles:
+    """The variables that hold a configuration, and the messages that publish one and that ask for a vote."""
+
+    members: str
+    config_term: str
+    version: str
+    heartbeat: str
+    request: str
+
+
+def find_election_roles(protocol: Protocol) -> ElectionRoles:
+    """Return the roles of an election in the style of Raft. Raises UnmetError."""
+    leader = protocol.leader
+    if leader is None or len(protocol.kinds) > 1:
+        raise UnmetError("the spec has one process type, which elects a leader")
+    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
+    terms = [variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0]
+    votes = [variable.name for variable in durable if variable.type == OptionType(ProcessType(leader.kind))]
+    if not isinstance(leader.token, Read) or leader.token.variable not in terms or len(votes) != 1:
+        raise UnmetError("the token is a durable term that starts at 0, and one durable variable holds the vote")
+    if (leading := _match_role_test(leader.condition)) is not None:
+        for handler in protocol.handlers:
+            nodes = list(_walk_handler(protocol, handler))
+            if not isinstance(handler.event, OnMessage) or not any(_assigns(node, *leading) for node in nodes):
+                continue
+            tests = [node for node in nodes if (test := _match_role_test(node)) and test[0] == leading[0]]
+            counted = [node.arguments[0] for node in nodes if isinstance(node, Apply) and node.definition == "quorum"]
+            if tests and counted and isinstance(counted[0], Read) and isinstance(tests[0], Compare):
+                return ElectionRoles(
+                    leader.token.variable, votes[0], counted[0].variable, handler.event.message, tests[0]
+                )
+    raise UnmetError("a candidate takes the leader's role when a set variable of its voters is a quorum")
+
+
+def find_membership_roles(protocol: Protocol, election: ElectionRoles) -> MembershipRoles:
+    """Return the roles of a membership change in the style of `members.elect`. Raises UnmetError."""
+    assert protocol.leader is not None
+    assert protocol.leader.confirmed_by is not None
+    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
+    members = [variable.name for variable in durable if variable.founders]
+    numbers = {variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0}
+    numbers.remove(election.term)
+    acknowledgement = protocol.message(protocol.leader.confirmed_by.message)
+    versions = numbers & {name for name, _ in acknowledgement.parameters}
+    heartbeats, requests = list_answered(protocol, acknowledgement.name), list_answered(protocol, election.ballot)
+    requests = [name for name in requests if numbers <= dict(protocol.message(name).parameters).keys()]
+    if (len(members), len(numbers), len(versions), len(heartbeats), len(requests)) != (1, 2, 1, 1, 1):
+        raise UnmetError("changing members have a term and a version, as in the spec `production_members`")
+    return MembershipRoles(members[0], (numbers - versions).pop(), versions.pop(), heartbeats[0], requests[0])
+
+
+def list_answered(protocol: Protocol, answer: str) -> list[str]:
+    """Return the messages whose handlers can send the message `answer`."""
+    answering = (handler.event for handler in protocol.handlers if _sends(protocol, handler, answer))
+    return list(dict.fromkeys(event.message for event in answering if isinstance(event, OnMessage)))
+
+
+def find_heartbeat_timer(protocol: Protocol) -> Timer | None:
+    """Return the shortest timer at which a leader asks for confirmation, if there is one."""
+    leader = protocol.leader
+    if leader is None or leader.confirmed_by is None:
+        return None
+    heartbeats = list_answered(protocol, leader.confirmed_by.message)
+    sending = [
+        handler.event for handler in protocol.handlers if any(_sends(protocol, handler, name) for name in heartbeats)
+    ]
+    timers = (timer for timer in protocol.kind(leader.kind).timers if OnTimeout(timer.name) in sending)
+    return min(timers, key=lambda timer: timer.high, default=None)
+
+
+def find_parameter(protocol: Protocol, message: str, variable: str, *, is_token: bool = False) -> int:
+    """Return the position of the parameter that is named after a variable. Raises UnmetError.
+
+    A token may also be the first natural number.
+    """
+    parameters = protocol.message(message).parameters
+    positions = [index for index, (name, _) in enumerate(parameters) if name == variable]
+    if is_token:
+        positions = [
+            index for index in (*positions, *range(len(parameters))) if isinstance(parameters[index][1], NatType)
+        ]
+    else:
+        positions = [index for index in positions if parameters[index][1] == protocol.kinds[0].variable(variable).type]
+    if not positions:
+        raise UnmetError(f"`{message}` carries {'the token' if is_token else f'`{variable}`'}")
+    return positions[0]
+
+
+def _match_role_test(node: object) -> tuple[str, object] | None:
+    """Return the variable and the value of a test such as `role == leader`."""
+    match node:
+        case Compare(Comparison.EQUAL, Read(_, variable), Constant(value)):
+            return variable, value
+        case _:
+            return None
+
+
+def _assigns(node: object, variable: str, value: object) -> bool:
+    if not isinstance(node, Assign) or node.variable != variable:
+        return False
+    return isinstance(node.value, Constant) and node.value.value == value
+
+
+def _sends(protocol: Protocol, handler: Handler, message: str) -> bool:
+    return any(
+        isinstance(node, Send | Broadcast) and node.message == message for node in _walk_handler(protocol, handler)
+    )
+
+
+def _walk_handler(protocol: Protocol, code: object) -> Iterator[object]:
+    """Yield the nodes of a handler, and of the procedures that it calls."""
+    for node in walk_nodes(code):
+        yield node
+        if isinstance(node, Call):
+            yield from _walk_handler(protocol, protocol.procedure(node.procedure).body)

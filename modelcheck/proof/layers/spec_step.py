@@ -1,0 +1,111 @@
+"""Describe one step of a spec from the view of the node that takes it, starting in an arbitrary state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_is_quorum, encode_leadership
+from oneleader.modelcheck.proof.encode.logic import FALSE, Term, conjunction, disjunction, equal, implication
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
+from oneleader.modelcheck.proof.encode.units import Unit, actor_term
+from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_members, as_term, from_columns, read_variable
+from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.protocol import Expression, OnMessage
+
+Contains = Callable[[Term], Term]
+"""A set of nodes, as a membership test."""
+Arguments = Callable[[int], Symbolic]
+"""The arguments of a message, by position."""
+MessageTest = Callable[[Term, Arguments], Term]
+"""A condition on a message, given the node at its other end and its arguments."""
+
+
+class NodeState:
+    """The variables of the acting node in one state. `has_role` is false if they are about to be lost in a restart."""
+
+    def __init__(self, setting: Setting, view: View, kind: str, *, has_role: bool = True) -> None:
+        self.setting, self.kind, self.me = setting, kind, actor_term(kind)
+        self._view, self._has_role = view, has_role
+        is_leader, self.token = encode_leadership(setting, view, self.me)
+        self.is_leader = is_leader if has_role else FALSE
+
+    def number(self, variable: str) -> Term:
+        return as_term(self._read(variable))
+
+    def nodes(self, variable: str) -> Contains:
+        """Return a set variable, or an optional node as a set."""
+        return as_members(self._read(variable)).has
+
+    def has_role(self, test: Expression) -> Term:
+        return encode_condition(test, Scope(self.setting, self._view, self.me, {})) if self._has_role else FALSE
+
+    def is_quorum(self, nodes: Contains) -> Term:
+        members, own = Members(self.kind, nodes), find_local_quorum(self.setting.protocol)
+        if own is None:
+            return encode_is_quorum(self.setting, members)
+        return encode_condition(
+            own.body, Scope(self.setting, self._view, self.me, {own.parameters[0].identity: members})
+        )
+
+    def _read(self, variable: str) -> Symbolic:
+        of = self.setting.kinds[self.kind].variable(variable).type
+        return read_variable(self.setting, self._view, f"{self.kind}.{variable}", of, (self.me,))
+
+
+class SpecStep:
+    """One kind of step of a node, with its states `before` and `after`."""
+
+    def __init__(self, setting: Setting, unit: Unit) -> None:
+        self.setting, self.protocol, self.unit = setting, setting.protocol, unit
+        view = base_view(setting)
+        self.before = NodeState(setting, view, unit.actor, has_role=unit.step is not StepKind.RESTART)
+        self.after = NodeState(setting, unit.after(view), unit.actor)
+        event = None if unit.handler is None else unit.handler.event
+        self.received = event.message if isinstance(event, OnMessage) else None
+
+    def is_me(self, node: Term) -> Term:
+        return equal(node, self.before.me)
+
+    def every(self, holds: Contains) -> Term:
+        return self.setting.every(self.unit.actor, holds)
+
+    def is_subset(self, nodes: Contains, others: Contains) -> Term:
+        return self.every(lambda node: implication(nodes(node), others(node)))
+
+    def is_same_set(self, nodes: Contains, others: Contains) -> Term:
+        return self.every(lambda node: equal(nodes(node), others(node)))
+
+    def receives(self, message: str, test: MessageTest) -> Term:
+        """Return whether the step handles a message of this type that passes the test."""
+        if self.received != message:
+            return FALSE
+        _, sender, *columns = self.unit.constants
+        return test(sender, self._split_columns(message, columns))
+
+    def sends_only(self, message: str, test: MessageTest) -> Term:
+        """Return whether every message of this type that the step sends passes the test."""
+        return conjunction(
+            self.setting.every(
+                self.setting.messages[message].receiver,
+                lambda to, sent=sent: implication(
+                    sent.to(to), test(to, self._split_columns(message, sent.carries(to)))
+                ),  # type: ignore[misc]
+            )
+            for sent in self.unit.sent
+            if sent.message == message
+        )
+
+    def _split_columns(self, message: str, columns: Sequence[Term]) -> Arguments:
+        types = [of for _, of in self.setting.messages[message].parameters]
+
+        def read(position: int) -> Symbolic:
+            start = sum(len(self.setting.columns(of)) for of in types[:position])
+            end = start + len(self.setting.columns(types[position]))
+            return from_columns(self.setting, tuple(columns[start:end]), types[position])
+
+        return read
+
+
+def unite(*sets: Contains) -> Contains:
+    return lambda node: disjunction(contains(node) for contains in sets)
