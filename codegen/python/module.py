@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TypedDict
 
@@ -16,12 +17,14 @@ from oneleader.codegen.python.names import attribute_name, class_name, enum_name
 from oneleader.codegen.python.quoting import format_module_summary, source_name
 from oneleader.codegen.python.statements import Emission
 from oneleader.codegen.python.template_values import (
+    UNCHECKED,
     Confirmation,
     EntryPoint,
     KindModule,
     LeaderCondition,
     MessageClass,
     MessagesModule,
+    RuntimeSupport,
     Tables,
     Variable,
 )
@@ -82,13 +85,16 @@ class PythonNames(TypedDict):
     actions: Mapping[str, str]
 
 
-def generate_modules(protocol: Protocol, runtime: str, *, follows: bool = False) -> tuple[Module, ...]:
+def generate_modules(
+    protocol: Protocol, runtime: str, *, follows: bool = False, support: RuntimeSupport = UNCHECKED
+) -> tuple[Module, ...]:
     """Return the modules of a protocol, before formatting.
 
     Args:
         protocol: The checked protocol.
         runtime: The package from which the modules import the runtime.
         follows: Whether the package also has a module for the spec that this one replaces.
+        support: What was proved about the spec for the runtime.
 
     Raises:
         UnsupportedConstructError: The spec uses an unsupported construct.
@@ -111,7 +117,7 @@ def generate_modules(protocol: Protocol, runtime: str, *, follows: bool = False)
     modules = [Module("messages.py", messages)]
     for kind in protocol.kinds:
         text = TEMPLATES.get_template("kind.py.j2").render(
-            vars(build_process_module(protocol, kind, enums, runtime, follows))
+            vars(build_process_module(protocol, kind, enums, runtime, follows, support))
         )
         modules.append(Module(f"{module_name(kind.name)}.py", text))
     return tuple(modules)
@@ -191,7 +197,12 @@ def build_messages_module(protocol: Protocol, enums: Mapping[EnumType, str]) -> 
 
 
 def build_process_module(
-    protocol: Protocol, kind: ProcessKind, enums: Mapping[EnumType, str], runtime: str, follows: bool = False
+    protocol: Protocol,
+    kind: ProcessKind,
+    enums: Mapping[EnumType, str],
+    runtime: str,
+    follows: bool,
+    support: RuntimeSupport,
 ) -> KindModule:
     """Return the template variables for the module of one process type."""
     definitions = _find_used_definitions(protocol, kind)
@@ -240,6 +251,8 @@ def build_process_module(
         may_restart=StateLoss.MEMORY in find_state_losses(protocol.faults, kind.name),
         may_lose_disk=StateLoss.DISK in find_state_losses(protocol.faults, kind.name),
         follows=follows,
+        unmet=support.unmet and json.dumps(support.unmet),
+        rejoining=tuple(map(attribute_name, support.rejoining or ())),
     )
 
 

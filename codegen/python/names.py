@@ -15,7 +15,7 @@ OWN = frozenset(
     """now me everyone state msgspec annotations Literal TypeAlias Now State Step Turn
     Timer Everyone Process Confirmation Given Impossible Message KINDS MESSAGES PROTOCOL SPEC_NAMES SPEC_SHA256 PROCESS
     natural optional_natural optional_within replaced within initial restarted start receive timeout leader
-    is_quorum PREDECESSORS""".split()  # noqa: SIM905
+    is_quorum PREDECESSORS Rejoining""".split()  # noqa: SIM905
 )
 """The names that generated modules define or import."""
 

@@ -7,6 +7,7 @@ from oneleader.codegen.python.module import Module, generate_modules
 from oneleader.codegen.python.names import EXPORTS, module_name
 from oneleader.codegen.python.predecessor import generate_predecessor_module
 from oneleader.codegen.python.quoting import escape_docstring, fill_docstring, source_name
+from oneleader.codegen.python.template_values import UNCHECKED, RuntimeSupport
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import SpecChange
 
@@ -19,7 +20,10 @@ MAX_DOCSTRING_COLUMNS = 117
 
 
 def generate_package(
-    protocol: Protocol, runtime: str = "oneleader.runtime", follows: Follows | None = None
+    protocol: Protocol,
+    runtime: str = "oneleader.runtime",
+    follows: Follows | None = None,
+    support: RuntimeSupport = UNCHECKED,
 ) -> tuple[Module, ...]:
     """Return the formatted modules of a package, which import the runtime from the package `runtime`.
 
@@ -32,7 +36,7 @@ def generate_package(
     modules = (
         Module("__init__.py", _render_init(protocol, runtime)),
         Module("__main__.py", _render_main(protocol, runtime)),
-        *generate_modules(protocol, runtime, follows=follows is not None),
+        *generate_modules(protocol, runtime, follows=follows is not None, support=support),
         *predecessors,
     )
     first_party = [runtime.split(".")[0]] if not runtime.startswith(".") else []

@@ -59,6 +59,22 @@ class EntryPoint:
 
 
 @immutable
+class RuntimeSupport:
+    """What was proved about a spec for the runtime's own protocols. By default, nothing.
+
+    Attributes:
+        unmet: The lease layer's obligation that was not proved, or an empty string.
+        rejoining: The variables for the term and the vote, if a node may rejoin after it has lost its disk.
+    """
+
+    unmet: str = "the spec's obligations have been checked"
+    rejoining: tuple[str, str] | None = None
+
+
+UNCHECKED = RuntimeSupport()
+
+
+@immutable
 class LeaderCondition:
     """The condition under which a process leads, its fencing token, and how its leadership is confirmed."""
 
@@ -122,3 +138,6 @@ class KindModule:
     may_lose_disk: bool
     follows: bool
     """Whether the spec replaces another one."""
+    unmet: str
+    """The literal for `RuntimeSupport.unmet`, or an empty string if all obligations are met."""
+    rejoining: tuple[str, ...]

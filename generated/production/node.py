@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import msgspec
 
-from oneleader.runtime.process import Confirmation, Everyone, Process, Timer
+from oneleader.runtime.process import Confirmation, Everyone, Process, Rejoining, Timer
 from oneleader.runtime.steps import Step, Turn
 
 from .messages import (
@@ -470,6 +470,7 @@ PROCESS: Process[State, Message] = Process(
     timeout=timeout,
     leader=leader,
     confirmation=Confirmation("heartbeat_ack", "election", is_quorum),
+    rejoining=Rejoining(term="term", vote="voted_for"),
     restarts=True,
     arguments={
         "transfer": (("node",),),

@@ -11,7 +11,7 @@ from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Reset, Variable
+from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -119,11 +119,33 @@ def check_process_module(
         return
     actual = {keyword.arg or "**": ast.unparse(keyword.value) for keyword in described.keywords}
     wanted = _build_description(protocol, kind, names)
+    wanted |= _describe_runtime_support(protocol, kind, names, described, wanted.get("confirmation"))
     if PREDECESSORS in source.imported:
         wanted["predecessor"] = f"{PREDECESSORS}[{kind.name!r}]"
     for name in sorted({*actual, *wanted}):
         if not _is_same_code(actual.get(name), wanted.get(name)):
             yield f"`PROCESS` has {name}={actual.get(name)}, not {wanted.get(name)}"
+
+
+def _describe_runtime_support(
+    protocol: Protocol, kind: ProcessKind, names: Names, described: ast.Call, confirmation: str | None
+) -> Iterator[tuple[str, str]]:
+    """Yield the only acceptable form of each optional entry. `proof.layers` decides whether the spec may have them."""
+    python = {spec_name: name for name, spec_name in names.variables.items()}
+    durable = [variable.name for variable in kind.variables if variable.durable and variable.given is None]
+    token = protocol.leader and protocol.leader.token
+    for keyword in described.keywords:
+        match keyword:
+            case ast.keyword("confirmation", ast.Call(keywords=[*_, ast.keyword("unmet", ast.Constant(str(unmet)))])):
+                if confirmation is not None:
+                    yield "confirmation", f"{confirmation.removesuffix(')')}, unmet={unmet!r})"
+            case ast.keyword("rejoining") if (
+                isinstance(token, Read) and token.variable in durable and len(durable) == 2
+            ):
+                (vote,) = set(durable) - {token.variable}
+                yield "rejoining", f"Rejoining(term={python[token.variable]!r}, vote={python[vote]!r})"
+            case _:
+                pass
 
 
 def _check_fields(
@@ -281,7 +303,7 @@ def _check_constant(constants: Mapping[str, ast.expr], name: str, wanted: str) -
 
 
 RUNTIME = {
-    "process": ("Confirmation", "Everyone", "Given", "Process", "Timer"),
+    "process": ("Confirmation", "Everyone", "Given", "Process", "Rejoining", "Timer"),
     "steps": ("Impossible", "Step", "Turn", "natural", "optional_natural", "optional_within", "replaced", "within"),
 }
 """The names that a generated module may import from each runtime module."""

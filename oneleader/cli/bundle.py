@@ -7,7 +7,7 @@ import sys
 from oneleader import __version__
 from oneleader.cli.console import exit_on_error, fail, read, write_bytes
 from oneleader.cli.deployment import plan_deployment, write_new
-from oneleader.cli.generate import emit, print_package_summary
+from oneleader.cli.generate import emit, print_package_summary, warn_about_guarantees
 from oneleader.cli.options.nodes import BundleOptions
 from oneleader.cli.preflight import list_warnings, print_warnings
 from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
@@ -47,7 +47,7 @@ def run(request: BundleOptions) -> None:
                 f"  this wheel does not replace {old_name}: its command is {wheel.name} and its package is "
                 f"{wheel.package}. Update units and imports, or pass --name {old_name}"
             )
-    print_warnings(warnings)
+    print_warnings([*warn_about_guarantees(protocol, request.spec), *warnings])
 
 
 def _validate_wheel(wheel: Wheel) -> None:

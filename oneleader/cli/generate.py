@@ -15,6 +15,8 @@ from oneleader.cli.upgrade_options import print_upgrade_advice, verify_upgrade
 from oneleader.codegen.python.module import find_given_constant
 from oneleader.codegen.python.package import Follows
 from oneleader.codegen.python.wheel import Wheel, wheel_name, wheel_version
+from oneleader.modelcheck.proof.layers.claims import describe_unmet
+from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.spec.protocol import Protocol
 
 EXIT_UNKNOWN = 3
@@ -51,7 +53,7 @@ def run(request: GenerateOptions) -> None:
         print_upgrade_advice(predecessor)
         if plan is not None and steps is not None:
             generate_tests.print_test_summary(plan, steps)
-    print_warnings(warnings)
+    print_warnings([*warn_about_guarantees(protocol, request.spec), *warnings])
 
 
 def emit(
@@ -74,3 +76,8 @@ def print_package_summary(where: Path, spec: Path, protocol: Protocol, emitted: 
     kinds = f" (process types: {', '.join(kind.name for kind in protocol.kinds)})" if len(protocol.kinds) > 1 else ""
     print(f"{where}: generated from {spec}{kinds}")
     print(f"  {emitted.shown}")
+
+
+def warn_about_guarantees(protocol: Protocol, spec: Path) -> list[str]:
+    """Return a warning for each guarantee of the runtime that a node of this spec lacks."""
+    return [f"{spec}: {line}" for line in describe_unmet(protocol, prove_guarantees(protocol, with_models=False))]

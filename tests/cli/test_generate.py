@@ -235,3 +235,13 @@ def test_generate_without_jinja2_prints_install_hint(command: str, tmp_path: Pat
     assert done.stdout == ""
     assert done.stderr.startswith("oneleader: jinja2 is not installed. To install it, run: pip install .")
     assert not (tmp_path / "made").exists()
+
+
+@pytest.mark.slow
+def test_spec_that_misses_an_obligation_is_generated_without_the_guarantee(tmp_path: Path) -> None:
+    text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
+    (tmp_path / "mine.elect").write_text(text.replace(" if t >= term:", ":"), encoding="utf-8")
+    done = run(str(tmp_path / "mine.elect"), "--out", str(tmp_path / "elector"), "--quiet")
+    assert done.returncode == DONE
+    assert "more than one leader at a time" in done.stderr
+    assert 'unmet="a node that acknowledges `heartbeat`' in (tmp_path / "elector" / "node.py").read_text()

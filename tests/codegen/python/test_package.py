@@ -11,9 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.api.generating import check_runtime_support
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.names import attribute_name, class_name, module_name
+from oneleader.codegen.python.package import generate_package
 from oneleader.codegen.python.quoting import escape_docstring
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import take_initial_step
@@ -120,7 +122,8 @@ def is_right(text: str) -> bool:
 
 @pytest.mark.parametrize("name", ["lease", "production", "raft"])
 def test_committed_packages_match_generator_output(name: str) -> None:
-    folder, texts = ROOT / "generated" / name, texts_of(protocol_at(ROOT / f"spec/protocols/{name}.elect"))
+    folder, protocol = ROOT / "generated" / name, protocol_at(ROOT / f"spec/protocols/{name}.elect")
+    texts = {one.name: one.text for one in generate_package(protocol, support=check_runtime_support(protocol))}
     for file, text in texts.items():
         assert_golden(folder / file, text)
     assert {path.name for path in folder.glob("*.py")} == set(texts)
