@@ -12,6 +12,7 @@ from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.tune.measurements import COUNTED, FORCED, NONE_SEEN, UNSTABLE, Measurement
 from oneleader.tools.tune.probe import ELECTION_LIMIT_TIMEOUTS, SweepParameters
 from oneleader.tools.tune.settings import Setting
+from oneleader.tools.tune.sweep import is_acceptable
 from oneleader.tools.tune.validation import SLOWDOWN_FACTOR, Verdict
 from oneleader.tools.tune.world import World
 
@@ -261,7 +262,7 @@ def _describe_defaults(own: Measurement, taken: Measurement, allowed: float) -> 
         f"a mean failover time of {format_time_estimate(own.failover)}, a p99 of {format_time_estimate(own.slow)}"
     )
     false = _describe_rate(own)
-    if own.false_elections.per_day.high <= allowed:
+    if is_acceptable(own, allowed):
         verdict = "They are within the limit too."
     else:
         verdict = (
