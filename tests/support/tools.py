@@ -73,6 +73,7 @@ FINDERS: dict[str, Callable[[], object]] = {
     "redis": RedisServer.installed,
     "systemd": _programs("systemd-analyze"),
     "tlc": lambda: shutil.which("java") and find_tlc_jar(),
+    "valkey": _programs("valkey-server"),
     "zig": lambda: find_spec("ziglang"),
     "zookeeper": ZooKeeperServer.installed,
 }
