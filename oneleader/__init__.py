@@ -18,10 +18,12 @@ if TYPE_CHECKING:
     from oneleader.locks.claim_client import ClockSkewError as ClockSkewError
     from oneleader.locks.jobs import Claim as Claim
     from oneleader.locks.jobs import Once as Once
+    from oneleader.locks.jobs import Skip as Skip
     from oneleader.locks.lock import Lease as Lease
     from oneleader.locks.lock import Lock as Lock
     from oneleader.locks.lock import LockLostError as LockLostError
     from oneleader.runtime.config import ConfigError as ConfigError
+    from oneleader.runtime.coordination.service import RejectedError as RejectedError
     from oneleader.runtime.coordination.service import UnavailableError as UnavailableError
     from oneleader.runtime.node import Node as Node
     from oneleader.runtime.node import NodeFailedError as NodeFailedError
@@ -48,6 +50,8 @@ _EXPORTS = {
     "Node": "oneleader.runtime.node",
     "NodeFailedError": "oneleader.runtime.node",
     "Once": "oneleader.locks.jobs",
+    "RejectedError": "oneleader.runtime.coordination.service",
+    "Skip": "oneleader.locks.jobs",
     "Term": "oneleader.runtime.term",
     "TlsFiles": "oneleader.runtime.transport.tls",
     "UnavailableError": "oneleader.runtime.coordination.service",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 
 from oneleader.cli.options.nodes import RunOptions
@@ -9,7 +10,7 @@ from oneleader.cli.options.nodes import RunOptions
 
 def run(request: RunOptions) -> None:
     """Import only the form that was requested, because a URL needs neither the checker nor the generator."""
-    if re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", str(request.config)):
+    if _is_url(str(request.config)):
         from oneleader.cli.run_url import run_url
 
         run_url(request)
@@ -17,3 +18,10 @@ def run(request: RunOptions) -> None:
         from oneleader.cli.run_node import run_node
 
         run_node(request)
+
+
+def _is_url(text: str) -> bool:
+    """Return whether `text` is meant as a URL. A malformed one counts, because errors about files quote their names."""
+    if re.match(r"[A-Za-z][A-Za-z0-9+.-]*://", text):
+        return True
+    return re.search(r"""[:@="']|^\$""", text) is not None and not os.path.lexists(text)

@@ -15,9 +15,9 @@ from urllib.parse import unquote
 from click.exceptions import Exit
 
 from oneleader.cli.options.nodes import RunOptions
-from oneleader.locks.background import convert_to_seconds
 from oneleader.locks.claim_client import ClaimLostError, ClockSkewError
 from oneleader.locks.command import run_once, run_with_lock
+from oneleader.locks.durations import convert_to_seconds
 from oneleader.locks.jobs import Guarantee, Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
 from oneleader.runtime.config_check import BAD_CONFIG, FAILED

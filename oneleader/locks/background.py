@@ -1,98 +1,195 @@
-"""Keep a lease or a claim alive from a background thread, for the duration of a `with` or `async with` block."""
+"""Keep leases and claims alive from one background thread per process, which runs only while it is needed."""
 
 from __future__ import annotations
 
 import asyncio
 import atexit
 import contextlib
+import contextvars
+import ctypes
+import math
 import os
-import sys
-import threading
-from collections.abc import Callable
-from concurrent.futures import Future
-from dataclasses import dataclass
-from datetime import timedelta
-from types import FrameType
-from typing import Generic, TypeVar
+import time
+from collections.abc import Callable, Coroutine
+from typing import Any, Generic, TypeVar
 
-from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.locks.threads import Outcome, create_mutex, start_daemon_thread
+from oneleader.runtime.coordination.sharing import Registry, share_resources
 
-Duration = float | str | timedelta
-"""A number of seconds, a text such as `90 s` or `1h`, or a `timedelta`."""
-MAX_DURATION_SECONDS = 10**9
+LINGER_SECONDS = 1.0
+"""How long an unused connection stays open. PostgreSQL waits 5 s for a connection before `DROP DATABASE` fails."""
+CLEANUP_SECONDS = 1.0
+"""How long a caller waits for cleanup that it does not depend on. The cleanup then continues in the background."""
+EXITING = "the process is exiting"
 
 ValueT = TypeVar("ValueT")
+ResultT = TypeVar("ResultT")
 
 
-def convert_to_seconds(duration: Duration, argument: str, minimum: float) -> float:
-    """Return `duration` in seconds, or raise a `ValueError` that names `argument`."""
-    if isinstance(duration, str):
+def keep_forever(value: object) -> None:
+    """Keep a forked child from finalizing `value`, even at exit, because that would act on its parent's sockets."""
+    ctypes.pythonapi.Py_IncRef(ctypes.py_object(value))
+
+
+class _Worker:
+    """The background thread and its event loop."""
+
+    def __init__(self) -> None:
+        self.keepers: set[Keeper[Any]] = set()
+        self.loop: asyncio.AbstractEventLoop
+        self._finished: Outcome[None] = Outcome()
+        self._started = create_mutex()
+        self._failure: Exception | None = None
+        self._is_exiting = False
+        self._woken = asyncio.Event()
+        self._started.acquire()
+        start_daemon_thread(self._run, "oneleader")
+        self._started.acquire()
+        if self._failure is not None:
+            raise self._failure
+
+    def call_soon(self, callback: Callable[[], object]) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop has closed
+            self.loop.call_soon_threadsafe(callback, context=contextvars.Context())
+
+    def close(self) -> None:
+        """Give everything back, and close the connections."""
+        keepers = self.keepers.copy()
+        for keeper in keepers:
+            keeper.stop()
+        for keeper in keepers:
+            keeper.finished.wait()
+        self._is_exiting = True
+        self.call_soon(self._woken.set)
+        self._finished.wait(CLEANUP_SECONDS)
+
+    def _run(self) -> None:
         try:
-            seconds = parse_duration(duration)
-        except DurationError as error:
-            raise ValueError(f"{argument}: {error}") from None
-    else:
-        seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
-    if not minimum <= seconds <= MAX_DURATION_SECONDS:
-        raise ValueError(f"{argument}: expected from {minimum:g} to {MAX_DURATION_SECONDS} seconds, got {duration!r}")
-    return seconds
+            self.loop = asyncio.SelectorEventLoop()  # not the application's policy: gevent and fork break uvloop
+        except OSError as error:
+            self._failure = error
+            return
+        finally:
+            self._started.release()
+        with contextlib.closing(self.loop), share_resources(self.loop) as registry:
+            self.loop.run_until_complete(self._serve(registry))
+        self._finished.set(None)
+
+    async def _serve(self, registry: Registry) -> None:
+        global _worker
+        while True:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(LINGER_SECONDS):
+                    await self._woken.wait()
+            self._woken.clear()
+            registry.close_unused(0 if self._is_exiting else LINGER_SECONDS)
+            with _mutex:
+                if not self.keepers and (self._is_exiting or not registry.entries):
+                    _worker = None if _worker is self else _worker
+                    break
+        deadline = time.monotonic() + 10 * CLEANUP_SECONDS
+        while (tasks := asyncio.all_tasks() - {asyncio.current_task()}) and time.monotonic() < deadline:
+            await asyncio.wait(tasks, timeout=CLEANUP_SECONDS)  # such as the cancellation of a query
+
+
+_worker: _Worker | None = None
+_mutex = create_mutex()
+
+
+def _forget_worker() -> None:
+    global _worker, _mutex
+    if _worker is not None:
+        keep_forever(_worker)
+    _worker, _mutex = None, create_mutex()
+
+
+os.register_at_fork(after_in_child=_forget_worker)
+atexit.register(lambda: None if (worker := _worker) is None else worker.close())
 
 
 class Keeper(Generic[ValueT]):
-    """A thread with its own event loop that obtains something, keeps it until `stop`, and then gives it back.
+    """A background task that obtains something, keeps it until `stop`, and then gives it back.
 
-    A subclass implements `_keep`, which resolves `obtained` and is cancelled by `stop`, and `_give_back`.
+    A subclass implements `_keep`, which sets `obtained` and returns soon after `stop`, and `_give_back`. Neither is
+    cancelled, because a request that is abandoned can take effect after the one that is meant to undo it.
     """
 
-    def __init__(self, name: str) -> None:
-        self.obtained: Future[ValueT] = Future()
-        self.finished: Future[None] = Future()
-        for future in (self.obtained, self.finished):
-            future.set_running_or_notify_cancel()  # so that a cancelled waiter does not cancel it
+    def __init__(self) -> None:
+        self.obtained: Outcome[ValueT] = Outcome()
+        self.finished: Outcome[None] = Outcome()
+        self.is_used = False
+        """Whether the caller has taken what was obtained."""
+        self.is_stopped = False
         self._pid = os.getpid()
-        self._is_stopped = False
-        self._stop_event = asyncio.Event()
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._thread = threading.Thread(target=self._run, name=f"oneleader {name}", daemon=True)
+        self._worker: _Worker | None = None
+        self._tasks: list[asyncio.Task[None]] = []
+        self._sleeper: asyncio.Future[None] | None = None
 
     @property
     def is_forked(self) -> bool:
-        """Whether this is a copy in a child process, which has no thread and holds nothing."""
+        """Whether this is a copy in a child process, which holds nothing."""
         return os.getpid() != self._pid
 
-    def start(self) -> None:
-        """Start the thread. It is stopped at the latest when the interpreter exits."""
-        atexit.register(self.close)
-        self._thread.start()
+    def start(self) -> asyncio.AbstractEventLoop:
+        """Start the task, and return its loop. It is stopped at the latest when the interpreter exits."""
+        global _worker
+        with _mutex:
+            worker = _worker = _worker or _Worker()
+            worker.keepers.add(self)
+            self._worker = worker
+        worker.call_soon(self._begin)
+        return worker.loop
+
+    def take(self) -> ValueT:
+        """Wait for what is obtained, and start using it."""
+        value = self.obtained.get()
+        self.is_used = True
+        if self.is_stopped:  # it may already have been given back as unused
+            raise RuntimeError(EXITING)
+        return value
+
+    async def take_async(self) -> ValueT:
+        await self.obtained.wait_async()
+        return self.take()
 
     def stop(self) -> None:
-        """Ask the thread to give back what it holds."""
-        self._is_stopped = True
-        self.call_soon(self._stop_event.set)
+        """Ask the task to give back what it holds."""
+        self.is_stopped = True
+        if self._worker is not None and not self.is_forked and not self.finished.is_done:
+            self._worker.call_soon(self._begin)
 
     def close(self) -> None:
-        """Stop the thread and wait for it."""
+        """Stop the task and wait for it."""
         self.stop()
-        if not self.is_forked and self._thread.ident is not None:
-            self.finished.result()
+        if self._worker is not None and not self.is_forked:
+            self.finished.wait(math.inf if self.is_used else CLEANUP_SECONDS)
 
     async def aclose(self) -> None:
-        """Stop the thread and wait for it. A cancellation takes effect only after that."""
+        """Stop the task and wait for it. A cancellation takes effect only after that."""
         self.stop()
         cancellation = None
-        while not self.is_forked and self._thread.ident is not None and not self.finished.done():
+        while self._worker is not None and not self.is_forked:
             try:
-                await asyncio.wrap_future(self.finished)
+                await self.finished.wait_async(None if self.is_used else CLEANUP_SECONDS)
+                break
             except asyncio.CancelledError as error:
                 cancellation = error
         if cancellation is not None:
             raise cancellation
 
-    def call_soon(self, callback: Callable[[], object]) -> None:
-        """Call `callback` in the thread, if that is running. This is safe in a signal handler."""
-        if self._loop is not None and not self.is_forked:
-            with contextlib.suppress(RuntimeError):  # the loop has closed
-                self._loop.call_soon_threadsafe(callback)
+    def submit(self, function: Callable[[], Coroutine[Any, Any, ResultT]]) -> Outcome[ResultT]:
+        """Run `function` in the background, before `_give_back`."""
+        assert self._worker is not None
+        outcome: Outcome[ResultT] = Outcome()
+
+        async def run() -> None:
+            try:
+                outcome.set(await function())
+            except Exception as error:
+                outcome.set(error)
+
+        self._worker.call_soon(lambda: self._tasks.append(asyncio.create_task(run())))
+        return outcome
 
     async def _keep(self) -> None:
         raise NotImplementedError
@@ -100,84 +197,40 @@ class Keeper(Generic[ValueT]):
     async def _give_back(self) -> None:
         raise NotImplementedError
 
-    def _run(self) -> None:
+    async def _sleep(self, seconds: float) -> None:
+        """Wait for `_wake` or `stop`, for at most `seconds`."""
+        if not self.is_stopped:
+            loop = asyncio.get_running_loop()
+            self._sleeper, timer = loop.create_future(), loop.call_later(seconds, self._wake)
+            await self._sleeper
+            timer.cancel()
+
+    def _wake(self) -> None:
+        if self._sleeper is not None and not self._sleeper.done():
+            self._sleeper.set_result(None)
+
+    def _begin(self) -> None:
+        """Create the task, or wake it. `stop` may come first, if a signal interrupted `start`."""
+        if not self._tasks:
+            self._tasks.append(asyncio.create_task(self._run()))
+        self._wake()
+
+    async def _run(self) -> None:
+        assert self._worker is not None
         try:
-            asyncio.run(self._keep_until_stopped())
+            try:
+                await self._keep()
+            except Exception as error:
+                if self.obtained.is_done:
+                    asyncio.get_running_loop().call_exception_handler({"message": "oneleader", "exception": error})
+                self.obtained.set(error)
+            while not self.is_stopped:
+                await self._sleep(3600)
+            if self._tasks[1:]:
+                await asyncio.wait(self._tasks[1:])
+            await self._give_back()
         finally:
-            atexit.unregister(self.close)
-            if not self.obtained.done():
-                self.obtained.set_exception(RuntimeError(f"the thread {self._thread.name!r} has stopped"))
-            if not self.finished.done():
-                self.finished.set_result(None)
-
-    async def _keep_until_stopped(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        if self._is_stopped:
-            return
-        keeping = asyncio.create_task(self._keep_or_report())
-        await self._stop_event.wait()
-        keeping.cancel()
-        await asyncio.wait({keeping})
-        await self._give_back()
-        self.finished.set_result(None)  # before the loop closes, which waits for any DNS lookup
-
-    async def _keep_or_report(self) -> None:
-        try:
-            await self._keep()
-        except Exception as error:
-            if self.obtained.done():
-                raise
-            self.obtained.set_exception(error)
-
-
-@dataclass(eq=False)
-class _OpenBlock(Generic[ValueT]):
-    value: ValueT
-    caller: object
-    frame: FrameType
-    """The frame of the `with` statement. That of a generator can continue in another thread or task."""
-
-
-class OpenBlocks(Generic[ValueT]):
-    """The open blocks of a context manager that several threads or tasks may share.
-
-    Call `add` and `pop` directly from the context manager's methods. If `are_exclusive` is true, every block but the
-    newest has lost what it held, so ending the oldest one is always safe.
-    """
-
-    def __init__(self, *, are_exclusive: bool = False) -> None:
-        self._are_exclusive = are_exclusive
-        self._blocks: list[_OpenBlock[ValueT]] = []
-
-    def require_not_entered(self, description: str) -> None:
-        """Raise `RuntimeError` if the calling thread or task is in a block, where it would wait for itself."""
-        if _identify_caller() in [block.caller for block in self._blocks.copy()]:
-            raise RuntimeError(f"{description} is not reentrant, and this thread or task has already entered it")
-
-    def add(self, value: ValueT) -> None:
-        self._blocks.append(_OpenBlock(value, _identify_caller(), sys._getframe(2)))
-
-    def pop(self) -> ValueT:
-        """Remove the block of the calling `with` statement, or else that of the calling thread or task.
-
-        Some frameworks enter and exit in different threads. Raise `RuntimeError` if the block cannot be identified.
-        """
-        frame, caller, blocks = sys._getframe(2), _identify_caller(), self._blocks.copy()
-        matches = [block for block in reversed(blocks) if block.frame is frame]
-        matches = matches or [block for block in blocks if block.caller == caller]
-        if not matches and len(blocks) > 1 and not self._are_exclusive:
-            raise RuntimeError(
-                "several blocks are open, and this thread or task entered none of them; use a `with` statement, or a "
-                "separate object for each block"
-            )
-        block = (matches or blocks)[0]
-        self._blocks.remove(block)
-        return block.value
-
-
-def _identify_caller() -> object:
-    try:
-        task = asyncio.current_task()
-    except RuntimeError:
-        task = None
-    return os.getpid(), task or threading.current_thread()
+            if not self.obtained.is_done:
+                self.obtained.set(RuntimeError(EXITING))
+            self._worker.keepers.discard(self)
+            self.finished.set(None)

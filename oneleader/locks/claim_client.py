@@ -2,29 +2,32 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import secrets
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
+from typing import Protocol, runtime_checkable
 
 from oneleader.locks.background import Keeper
 from oneleader.locks.claims import JobClaims, SlotStatus
 from oneleader.locks.lease_client import compute_call_timeout
+from oneleader.locks.schedules import EPOCH, MILLISECOND
 from oneleader.runtime.coordination.client import Backoff, Calls
 from oneleader.runtime.coordination.records import Record
-from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 
 log = logging.getLogger("oneleader")
 
-EPOCH = datetime.fromtimestamp(0, UTC)
 MAX_CLOCK_LEAD_SECONDS = 60.0
 """How far in the store's future a slot may start."""
 RENEWALS_PER_TTL = 5
 MAX_POLL_INTERVAL_SECONDS = 1.0
+
+Change = Callable[[JobClaims, float], JobClaims | None]
+"""Returns the new claims for the stored ones and the store's time, or None to leave them as they are."""
 
 
 class ClockSkewError(Exception):
@@ -35,56 +38,72 @@ class ClaimLostError(Exception):
     """The claim expired and was taken over or removed, so this run did not complete the slot."""
 
 
+@runtime_checkable
+class TransactionLog(Protocol):
+    async def has_committed(self, transaction: int) -> bool | None:
+        """Return whether a transaction has committed, or None if it is still in progress."""
+        ...
+
+
 @dataclass(frozen=True)
 class ClaimRequest:
     """A slot of a job, and how to claim it. Durations are in seconds."""
 
     job: str
-    slot: int
+    start: datetime
     final: bool
     """Whether the claim completes the slot, so that the job is never retried."""
+    exclusive: bool
+    """Whether to skip the slot while another one is running."""
     ttl: float
     timeout: float
 
     @property
-    def start(self) -> datetime:
-        return EPOCH + timedelta(milliseconds=self.slot)
+    def slot(self) -> int:
+        return (self.start - EPOCH) // MILLISECOND
 
     def __str__(self) -> str:
         return f"the slot {self.start.isoformat()} of the job {self.job!r}"
 
 
-class ClaimClient(Keeper[int | None]):
-    """One call of a job. `obtained` receives the claim's token, or None if the call must skip the job."""
+class ClaimClient(Keeper[int | SlotStatus]):
+    """One call of a job. `obtained` receives the claim's token, or the status because of which the call is skipped."""
 
     def __init__(self, record: Record, request: ClaimRequest) -> None:
-        super().__init__(request.job)
-        self.request = request
+        super().__init__()
+        self.record, self.request = record, request
         self.succeeded = False
         """Whether to complete the slot on `stop`. Otherwise it is left to another replica."""
         self.committed = False
-        """Whether the job's own transaction has completed the slot."""
+        """Whether the job's own transaction has committed."""
         self.completion_error: Exception | None = None
-        self._record = record
         self._calls = Calls(compute_call_timeout(request.ttl))
         self._me = secrets.token_hex(8)
         self._token: int | None = None
-        self._interval = min(request.ttl / RENEWALS_PER_TTL, MAX_POLL_INTERVAL_SECONDS)
+        """The token of the claim that was written last, whether or not the store has acknowledged it."""
+        self._is_bound = False
+
+    async def bind_to_transaction(self, transaction: int) -> None:
+        """Make the outcome of the slot that of a transaction which is about to commit, or raise `ClaimLostError`."""
+        slot, token = self.request.slot, self._token
+        assert token is not None
+        self._is_bound = True
+        if not await self._update_with_retries(lambda claims, _: claims.bind(slot, token, transaction)):
+            raise ClaimLostError(f"lost the claim of {self.request}, so its transaction was rolled back")
 
     async def _keep(self) -> None:
         request = self.request
-        while (status := await self._try_claim()) is SlotStatus.RUNNING and not request.final:
-            await asyncio.sleep(self._interval)
-        if status is SlotStatus.REMOVED:
-            log.warning("skipped %s, which is older than the claims that are kept. Check this host's clock", request)
-        else:
-            log.info("claimed %s" if self._token is not None else "skipped %s, which another call has claimed", request)
-        self.obtained.set_result(token := self._token)
-        if token is None or request.final:
-            self._record.disconnect()
+        while (status := await self._try_claim()) is SlotStatus.RUNNING and not request.final and not self.is_stopped:
+            await self._sleep(min(request.ttl / RENEWALS_PER_TTL, MAX_POLL_INTERVAL_SECONDS))
+        if (token := self._token) is None:
+            self.obtained.set(status)
             return
-        while True:
-            await asyncio.sleep(request.ttl / RENEWALS_PER_TTL)
+        log.info("claimed %s", request)
+        self.obtained.set(token)
+        while request.exclusive or not request.final:
+            await self._sleep(request.ttl / RENEWALS_PER_TTL)
+            if self.is_stopped:
+                return
             with suppress(UnavailableError):
                 if not await self._update(
                     lambda claims, now: claims.set_expiry(request.slot, token, now + request.ttl)
@@ -92,57 +111,83 @@ class ClaimClient(Keeper[int | None]):
                     return
 
     async def _try_claim(self) -> SlotStatus:
-        request, status, token = self.request, SlotStatus.FREE, None
+        request, status = self.request, SlotStatus.FREE
 
         def claim(claims: JobClaims, now: float) -> JobClaims | None:
-            nonlocal status, token
+            nonlocal status
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
-            status, token = claims.get_status(request.slot, self._me, now), None
+            status, self._token = claims.get_status(request.slot, self._me, now, exclusive=request.exclusive), None
             if status is SlotStatus.OWNED:
-                token = claims.slots[request.slot].token
-            if status is not SlotStatus.FREE:
+                # A write that can be read may not have reached the disk or the standby. Only a reply shows that.
+                self._token = claims.slots[request.slot].token
+                return claims.set_expiry(request.slot, self._token, now + request.ttl) or claims
+            if status is not SlotStatus.FREE or self.is_stopped:
                 return None
-            claimed = claims.claim(request.slot, self._me, now, request.ttl, final=request.final)
-            token = claimed.last_token
+            claimed = claims.claim(
+                request.slot, self._me, now, request.ttl, final=request.final, exclusive=request.exclusive
+            )
+            self._token = claimed.last_token
             return claimed
 
-        await self._update_with_retries(claim)
-        self._token = token
+        await self._update_with_retries(claim, until_stopped=True)
         return status
 
     async def _give_back(self) -> None:
         request, token = self.request, self._token
         try:
-            if token is None or request.final or self.committed:
+            if token is None or (self.committed and not self._is_bound):
                 return
-            if not self.succeeded:
-                with suppress(UnavailableError):  # the claim then expires
-                    await self._update(lambda claims, _: claims.set_expiry(request.slot, token, 0.0))
-            elif not await self._update_with_retries(lambda claims, _: claims.complete(request.slot, token)):
-                self.completion_error = ClaimLostError(f"lost the claim of {request}")
-        except UnavailableError as error:
-            self.completion_error = error
+            if not self.is_used:
+                await self._update(lambda claims, _: claims.withdraw(request.slot, self._me))
+            elif self.committed or (self.succeeded and not request.final):
+                await self._complete(token)
+            elif request.exclusive or not request.final:
+                await self._update(lambda claims, _: claims.set_expiry(request.slot, token, 0.0))
+        except UnavailableError:
+            log.debug("cannot give back %s, whose claim will expire", request, exc_info=True)
         finally:
-            self._record.disconnect()
+            self.record.disconnect()
 
-    async def _update_with_retries(self, change: Callable[[JobClaims, float], JobClaims | None]) -> bool:
+    async def _complete(self, token: int) -> None:
+        error: Exception | None = None
+        try:
+            if not await self._update_with_retries(lambda claims, _: claims.complete(self.request.slot, token)):
+                error = ClaimLostError(f"lost the claim of {self.request}")
+        except UnavailableError as unavailable:
+            error = unavailable
+        self.completion_error = None if self.committed else error  # any client can look up a commit
+
+    async def _update_with_retries(self, change: Change, *, until_stopped: bool = False) -> bool:
         deadline, backoff = time.monotonic() + self.request.timeout, Backoff()
         while True:
             try:
                 return await self._update(change)
             except UnavailableError as error:
-                if time.monotonic() >= deadline:
+                if isinstance(error, RejectedError):
+                    raise RejectedError(f"cannot record {self.request}: {error}") from None
+                if time.monotonic() >= deadline or (until_stopped and self.is_stopped):
                     raise UnavailableError(f"cannot record {self.request}: {error}") from None
                 log.debug("retrying to record %s: %s", self.request, error)
             await backoff.pause()
 
-    async def _update(self, change: Callable[[JobClaims, float], JobClaims | None]) -> bool:
-        """Apply `change` atomically. Return False if it returns None, in which case nothing is written."""
+    async def _update(self, change: Change) -> bool:
+        """Apply `change` atomically. Return False if it returns None."""
         while True:
             async with self._calls.turn():
-                snapshot = await self._record.read()
-                if (claims := change(snapshot.decode(JobClaims), snapshot.now)) is None:
+                snapshot = await self.record.read()
+                stored = snapshot.decode(JobClaims)
+                settled = await self._settle(stored)
+                changed = change(settled.raise_tokens(snapshot.min_token), snapshot.now)
+                if changed is None and settled is stored:
                     return False
-                if await self._record.swap(snapshot, claims.encode()):
-                    return True
+                if await self.record.swap(snapshot, (changed or settled).encode()):
+                    return changed is not None
+
+    async def _settle(self, claims: JobClaims) -> JobClaims:
+        """Resolve the claims whose transactions have ended."""
+        for slot, transaction in claims.list_transactions():
+            assert isinstance(self.record, TransactionLog)
+            if (has_committed := await self.record.has_committed(transaction)) is not None:
+                claims = claims.settle(slot, completed=has_committed)
+        return claims

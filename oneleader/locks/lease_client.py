@@ -1,39 +1,60 @@
 """Run the generated client of the `lease` spec for a single grant.
 
 The client needs no state file. Its only durable variable tells replies to an earlier incarnation from current ones, and
-here every incarnation is a new client with its own identity and connections.
+here every incarnation is a new client with its own identity and its own requests.
 """
 
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
-import threading
+import math
 import time
 from collections.abc import Callable
 from dataclasses import replace
 from random import Random
+from typing import Any
 
 from oneleader.generated.lease.client import PROCESS
 from oneleader.locks.background import Keeper
+from oneleader.locks.threads import Outcome
 from oneleader.runtime.clock import get_suspended_seconds
-from oneleader.runtime.coordination.service import LockService
+from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, RedisLock
+from oneleader.runtime.coordination.service import LockService, RejectedError
 from oneleader.runtime.coordination.transport import CoordinationTransport
-from oneleader.runtime.process import Name, Timer
+from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.replica import Replica, World
 from oneleader.runtime.storage import MemoryStorage
 
 log = logging.getLogger("oneleader")
 
-TIMER_FRACTIONS = {"deadline": 0.7, "asked": 0.7, "pace": 0.1}
-"""The client's timers as fractions of the lease. The rest after `deadline` allows for clock drift and for stopping."""
+DEADLINE_FRACTION = 0.7
+"""The part of a lease that the client relies on. The rest allows for clock drift and for stopping."""
+PACE_FRACTION = 0.1
 MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two checks of the lease. The monotonic clock may miss a system suspend."""
+RENEWAL_WAIT_SECONDS = 0.25
+"""How long a release waits for a renewal in progress. Abandoning that is harmless, but costs a connection."""
+
+_EVERYONE = {kind: frozenset({0}) for kind in PROCESS.kinds}
+_RANDOM = Random()
+
+
+class RejectedWithinTimeoutError(RejectedError, TimeoutError):
+    """A `RejectedError` of a lock that has a timeout. Programs for release 0.2.0 catch it as a `TimeoutError`."""
 
 
 def compute_call_timeout(ttl: float) -> float:
     """Return a time limit for requests that leaves time to renew on a new connection if one goes silent."""
-    return max(0.3 * ttl, 1.0)
+    return min(max(0.3 * ttl, 1.0), 10.0)
+
+
+@functools.lru_cache(maxsize=64)
+def _configure_process(ttl: float, max_pace: float) -> Process[Any, Any]:
+    seconds = {"deadline": DEADLINE_FRACTION * ttl, "asked": DEADLINE_FRACTION * ttl}
+    seconds["pace"] = min(PACE_FRACTION * ttl, max_pace)
+    return replace(PROCESS, timers={name: Timer(name, length, length) for name, length in seconds.items()})
 
 
 class LeaseClient(Keeper[int]):
@@ -43,78 +64,92 @@ class LeaseClient(Keeper[int]):
     """
 
     def __init__(self, service: LockService, url: str, name: str, ttl: float, timeout: float | None) -> None:
-        super().__init__(name)
-        self.ended = threading.Event()
+        super().__init__()
+        self.ended: Outcome[None] = Outcome()
         """Set when the holder must stop working."""
         self.on_loss: Callable[[], None] = lambda: None
-        """Called in the client's thread when the lease is lost."""
-        self.is_lost = False
-        self._service, self._url, self._name, self._ttl, self._timeout = service, url, name, ttl, timeout
+        """Called in the background thread when the lease is lost."""
+        self._name, self._ttl, self._timeout = name, ttl, timeout
+        self._process = _configure_process(
+            ttl, MAX_RENEWAL_INTERVAL_SECONDS if isinstance(service, RedisLock) else math.inf
+        )
+        self._transport = CoordinationTransport(service, self._process, ttl, self._receive, url)
+        self._transport.on_failure = self._handle_failure
+        self._is_lost = False
         self._token: int | None = None
         self._replica: Replica | None = None
-        self._transport: CoordinationTransport | None = None
-        self._changed = asyncio.Event()
+        self._failure: Exception | None = None
+        """The error of the latest request, if it failed."""
 
     def holds(self) -> bool:
         """Read the clock and return whether the lease is still valid. Once false, the result stays false."""
+        return self.read_deadline() > -math.inf
+
+    def read_deadline(self) -> float:
+        """Return the monotonic time at which the lease ends unless it is renewed, or -inf if it has ended."""
         replica = self._replica
         if replica is None or self._token is None or self.is_forked:
-            return False
-        if replica.leads_until() <= time.monotonic() or replica.token != self._token:
-            self.is_lost = True
-        return not self.is_lost
+            return -math.inf
+        deadline = replica.leads_until()
+        if deadline <= time.monotonic() or replica.token != self._token:
+            self._is_lost = True
+        return -math.inf if self._is_lost else deadline
 
     async def _keep(self) -> None:
-        timers = {name: Timer(name, part * self._ttl, part * self._ttl) for name, part in TIMER_FRACTIONS.items()}
-        process = replace(PROCESS, timers=timers)
-        self._transport = CoordinationTransport(self._service, process, self._ttl, self._receive, self._url)
-        world = World(
-            asyncio.get_running_loop(),
-            Random(),
-            MemoryStorage(),
-            self._transport.send,
-            self._changed.set,
-            suspended=get_suspended_seconds,
-        )
-        self._replica = replica = Replica(process, 0, {kind: frozenset({0}) for kind in process.kinds}, world)
+        loop, send = asyncio.get_running_loop(), self._transport.send
+        world = World(loop, _RANDOM, MemoryStorage(), send, self._wake, suspended=get_suspended_seconds)
+        self._replica = replica = Replica(self._process, 0, _EVERYONE, world)
         try:
-            await self._transport.start()
+            await self._transport.start(watch=False)
             replica.start()
             self._token = await self._acquire(replica)
+            if self._token is None:
+                return
+            self._transport.stop_watching()
             log.info("acquired the lock %r (token %d)", self._name, self._token)
-            self.obtained.set_result(self._token)
-            while self.holds():
-                await self._wait_for_change(min(replica.leads_until() - time.monotonic(), MAX_CHECK_INTERVAL_SECONDS))
-            log.warning("lost the lock %r (token %d)", self._name, self._token)
-            self.on_loss()
+            self.obtained.set(self._token)
+            while self.holds() and not self.is_stopped:
+                await self._sleep(min(replica.leads_until() - time.monotonic(), MAX_CHECK_INTERVAL_SECONDS))
         finally:
             replica.close()
-            self.ended.set()
+            self.ended.set(None)
+        if not self.is_stopped:
+            self.on_loss()
+            log.warning("lost the lock %r (token %d)", self._name, self._token)
 
-    async def _acquire(self, replica: Replica) -> int:
-        """Wait for a grant. A timeout of 0 waits for the first reply."""
+    async def _acquire(self, replica: Replica) -> int | None:
+        """Wait for a grant, or return None if the client is stopped. A timeout of 0 waits for the first reply."""
         seconds = compute_call_timeout(self._ttl) if self._timeout == 0 else self._timeout
-        deadline = float("inf") if seconds is None else time.monotonic() + seconds
-        while (token := replica.leading()) is None:
+        deadline = math.inf if seconds is None else time.monotonic() + seconds
+        while (token := replica.leading()) is None and not self.is_stopped:
+            if isinstance(self._failure, RejectedError):
+                kind = RejectedError if self._timeout is None else RejectedWithinTimeoutError
+                raise kind(f"cannot use the lock {self._name!r}: {self._failure}")
             was_refused = replica.counts.received["refused"] > 0
             if time.monotonic() >= deadline or (self._timeout == 0 and was_refused):
                 reason = "another client holds it" if was_refused else "no usable reply from the lock service"
-                raise TimeoutError(f"did not acquire the lock {self._name!r} within {self._timeout:g} s: {reason}")
-            await self._wait_for_change(min(deadline - time.monotonic(), MAX_CHECK_INTERVAL_SECONDS))
+                raise TimeoutError(
+                    f"did not acquire the lock {self._name!r} within {self._timeout:g} s: {self._failure or reason}"
+                ) from self._failure
+            if was_refused or self._failure is not None:
+                self._transport.start_watching()
+            await self._sleep(min(deadline - time.monotonic(), MAX_CHECK_INTERVAL_SECONDS))
         return token
 
     def _receive(self, sender: Name, payload: bytes) -> None:
         assert self._replica is not None
         self._replica.received(sender, payload)
-        self._changed.set()
+        if self._token is None:
+            self._failure = None
+            self._wake()
 
-    async def _wait_for_change(self, seconds: float) -> None:
-        timer = asyncio.get_running_loop().call_later(seconds, self._changed.set)
-        try:
-            await self._changed.wait()
-        finally:
-            timer.cancel()
-            self._changed.clear()
+    def _handle_failure(self, error: Exception) -> bool:
+        if self._token is not None:
+            return False
+        self._failure = error
+        self._wake()
+        return isinstance(error, RejectedError) and self._timeout is None  # a caught TimeoutError may go unnoticed
 
     async def _give_back(self) -> None:
-        await (self._transport or self._service).close()
+        await self._transport.finish_request(None if self._token is None else RENEWAL_WAIT_SECONDS)
+        await self._transport.close()

@@ -6,15 +6,14 @@ import asyncio
 import contextlib
 import os
 import socket
-import threading
 from collections.abc import AsyncIterator, Iterator
-from concurrent import futures
 from types import TracebackType
 
-from oneleader.locks.background import Duration, OpenBlocks, convert_to_seconds
+from oneleader.locks import termination
+from oneleader.locks.blocks import OpenBlocks
+from oneleader.locks.durations import Duration, convert_to_seconds
 from oneleader.locks.lease_client import LeaseClient, compute_call_timeout
-from oneleader.locks.termination import delay_termination, install_handler, wait_interruptibly, wake_periodically
-from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.addresses import ClientSettings
 from oneleader.runtime.coordination.urls import parse_lock_url
 from oneleader.runtime.transport.tls import TlsFiles
 
@@ -36,13 +35,17 @@ class Lease:
 
     def held(self) -> bool:
         """Return whether the block may go on working: the lease is valid, and the process is not terminating."""
-        return self._client.holds() and not self._client.ended.is_set()
+        return self._client.holds() and not self._client.ended.is_done
 
     def wait(self, seconds: float) -> bool:
         """Block for `seconds` or until the lock is lost, and return `held()`."""
         if self.held():
-            wait_interruptibly(self._client.ended.wait, seconds)
+            self._client.ended.wait(seconds)
         return self.held()
+
+    def read_deadline(self) -> float:
+        """Return the `time.monotonic()` at which the lease ends unless it is renewed. It is past once it has ended."""
+        return self._client.read_deadline()
 
 
 class Lock:
@@ -63,6 +66,8 @@ class Lock:
     Raises:
         ValueError: An argument is invalid.
         ModuleNotFoundError: The service needs a library that is not installed.
+
+    Entering raises `RejectedError` if the service cannot be used as it is configured. An outage is retried.
     """
 
     def __init__(
@@ -76,14 +81,14 @@ class Lock:
         insecure: bool = False,
     ) -> None:
         self.name = name
-        self._url = parse_lock_url(url, name).format(with_password=True)
+        self._url = parse_lock_url(url, name)
+        self._address = self._url.format()
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = None if timeout is None else convert_to_seconds(timeout, "timeout", 0)
         self._tls, self._insecure = tls, insecure
         self._blocks: OpenBlocks[contextlib.AbstractContextManager[Lease]] = OpenBlocks(are_exclusive=True)
         self._async_blocks: OpenBlocks[contextlib.AbstractAsyncContextManager[Lease]] = OpenBlocks(are_exclusive=True)
-        self._create_client()  # validates the URL's options without connecting
-        install_handler()  # now, because the block may run in a thread that cannot
+        self._create_settings().create_client()  # validates the URL's options without connecting
 
     def __enter__(self) -> Lease:
         self._require_not_entered()
@@ -113,31 +118,30 @@ class Lock:
         for blocks in (self._blocks, self._async_blocks):
             blocks.require_not_entered(f"the lock {self.name!r}")
 
-    def _create_client(self) -> LeaseClient:
+    def _create_settings(self) -> ClientSettings:
         identity = f"{socket.gethostname()}.{os.getpid()}"
-        service = service_at(self._url, identity, compute_call_timeout(self._ttl), self._tls, insecure=self._insecure)
-        return LeaseClient(service, self._url, self.name, self._ttl, self._timeout)
+        return ClientSettings.from_url(self._url, identity, compute_call_timeout(self._ttl), self._tls, self._insecure)
+
+    def _create_client(self) -> LeaseClient:
+        return LeaseClient(self._create_settings().create_client(), self._address, self.name, self._ttl, self._timeout)
 
     @contextlib.contextmanager
     def _hold(self) -> Iterator[Lease]:
         client = self._create_client()
-        is_interruptible = threading.current_thread() is threading.main_thread()
 
-        def interrupt() -> bool:
-            client.call_soon(client.ended.set)
-            if not client.obtained.done():
+        def interrupt() -> None:
+            client.ended.set(None)
+            if not client.obtained.is_done:
                 client.stop()
-            return is_interruptible
 
-        with delay_termination(interrupt):
+        with termination.Block(interrupt, may_exit=True) as block:
             try:
-                client.start()
-                wait_interruptibly(lambda timeout: futures.wait([client.obtained], timeout).done)
-                lease = Lease(client, client.obtained.result())
+                block.watch_from(client.start())
+                lease = Lease(client, client.take())
                 yield lease
                 self._require_not_lost(client, lease)
             finally:
-                is_interruptible = False
+                block.must_exit = False
                 client.close()
 
     @contextlib.asynccontextmanager
@@ -156,22 +160,21 @@ class Lock:
             with contextlib.suppress(RuntimeError):  # the loop has closed
                 loop.call_soon_threadsafe(cancel_for_loss)
 
-        def interrupt() -> bool:
-            client.call_soon(client.ended.set)
+        def interrupt() -> None:
+            client.ended.set(None)
             with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(lambda: is_running and task.cancel("SIGTERM"))
-            return False
 
         client.on_loss = report_loss
-        with delay_termination(interrupt), wake_periodically(loop):
+        with termination.Block(interrupt, may_exit=False) as block:
             try:
-                client.start()
-                lease = Lease(client, await asyncio.wrap_future(client.obtained))
+                block.watch_from(client.start())
+                lease = Lease(client, await client.take_async())
                 yield lease
                 self._require_not_lost(client, lease)
             except asyncio.CancelledError:
                 if cancelled_for_loss and task.cancelling() <= earlier_cancellations + 1:
-                    raise LockLostError(f"lost the lock {self.name!r} (token {client.obtained.result()})") from None
+                    raise LockLostError(f"lost the lock {self.name!r} (token {client.obtained.get()})") from None
                 raise
             finally:
                 is_running = False

@@ -1,96 +1,191 @@
-"""Delay the default action of SIGTERM until the process has left its lock blocks and released the locks.
+"""Delay the default action of SIGTERM while the process is in a lock's block, so that the lock is released.
 
-An application that handles or ignores SIGTERM itself is left alone.
+Nothing is installed outside a block or in a forked child, or if the application handles or ignores SIGTERM itself.
+
+A Python handler is not enough: only the main thread can install one, and it does not run while that thread is in a C
+call. `faulthandler` has neither limit. It writes a traceback to a pipe when the signal arrives, and the background loop
+watches that pipe. A Python handler is added only to raise `SystemExit` in a block of the main thread.
 """
 
 from __future__ import annotations
 
+import array
 import asyncio
 import contextlib
-import math
+import ctypes
+import faulthandler
+import fcntl
 import os
 import signal
+import termios
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from typing import NoReturn
+
+from oneleader.locks.threads import create_mutex
 
 GRACE_SECONDS = 5.0
 """Seconds after which the process terminates even if a block is still running. That lock then expires."""
 EXIT_STATUS = 128 + signal.SIGTERM
-SIGNAL_CHECK_SECONDS = 0.5
-"""The longest time for which a lock blocks a thread without letting signal handlers run.
+REPEAT_SECONDS = 0.1
 
-A signal does not wake the main thread if it arrives just before that thread blocks, or if another thread receives it.
-`signal.set_wakeup_fd` would solve this, but it belongs to the application's event loop."""
-
-_interrupts: list[Callable[[], bool]] = []
-_terminating: set[int] = set()
-"""Holds the process ID once SIGTERM has arrived."""
-
-os.register_at_fork(after_in_child=_interrupts.clear)
+# Unlike the `signal` module, these work in any thread and also see the handlers of C libraries. SIG_DFL is None.
+_get_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int)(("PyOS_getsig", ctypes.pythonapi))
+_set_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int, ctypes.c_void_p)(("PyOS_setsig", ctypes.pythonapi))
 
 
-def install_handler() -> None:
-    """Handle SIGTERM if nothing else does. Python allows this only in the main thread."""
-    if threading.current_thread() is threading.main_thread() and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
-        with contextlib.suppress(ValueError):  # a subinterpreter
-            signal.signal(signal.SIGTERM, _handle_sigterm)
+class Block:
+    """A lock's block, from before the lock is requested until it is released.
 
-
-@contextlib.contextmanager
-def delay_termination(interrupt: Callable[[], bool]) -> Iterator[None]:
-    """Call `interrupt` on SIGTERM, and terminate the process once all such blocks have ended.
-
-    `interrupt` runs in the signal handler, and returns whether to raise `SystemExit` in the main thread.
+    On SIGTERM, `interrupt` is called in the background thread. If `may_exit` is true and the block is in the main
+    thread, `SystemExit` is raised in it.
     """
-    install_handler()
-    _interrupts.append(interrupt)
-    try:
-        yield
-    finally:
-        with contextlib.suppress(ValueError):  # after a fork
-            _interrupts.remove(interrupt)
-        if os.getpid() in _terminating and not _interrupts:
-            _send_sigterm()
+
+    def __init__(self, interrupt: Callable[[], None], *, may_exit: bool) -> None:
+        self.interrupt = interrupt
+        self.is_in_main_thread = may_exit and threading.current_thread() is threading.main_thread()
+        self.must_exit = self.is_in_main_thread
+        """Whether `SystemExit` is still to be raised. The owner clears this before it cleans up."""
+
+    def __enter__(self) -> Block:
+        self._state = _state
+        self._state.add(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self._state is _state:  # not in a forked child
+            self._state.remove(self)
+
+    def watch_from(self, loop: asyncio.AbstractEventLoop) -> None:
+        """Let `loop`, which must outlive the block, react to SIGTERM."""
+        self._state.watch_from(loop)
 
 
-def wait_interruptibly(wait: Callable[[float], object], seconds: float = math.inf) -> None:
-    """Call `wait` with short timeouts until it returns a true value or `seconds` have passed."""
-    deadline = time.monotonic() + seconds
-    while (remaining := deadline - time.monotonic()) > 0:
-        if wait(min(remaining, SIGNAL_CHECK_SECONDS)):
+class _State:
+    """The open blocks of one process, and the handlers that are installed for them."""
+
+    def __init__(self) -> None:
+        self.blocks: set[Block] = set()
+        self.handler: int | None = None
+        """The address of the C handler while it is installed."""
+        self.pipe: tuple[int, int] | None = None
+        """Never read, so it stays readable once SIGTERM has arrived."""
+        self._mutex = create_mutex()
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._is_terminating = False
+
+    def add(self, block: Block) -> None:
+        with self._mutex:
+            self.blocks.add(block)
+            if self.handler is None or (block.is_in_main_thread and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL):
+                self._install(block.is_in_main_thread)
+        if self._is_terminating:
+            block.interrupt()
+
+    def remove(self, block: Block) -> None:
+        with self._mutex:
+            self.blocks.discard(block)
+            was_installed = self.handler is not None
+            if not self.blocks or (block.is_in_main_thread and not any(each.is_in_main_thread for each in self.blocks)):
+                self.uninstall()
+                if self.blocks:
+                    self._install(False)
+            if was_installed and not self.blocks and self._has_received_signal():
+                _terminate()
+
+    def watch_from(self, loop: asyncio.AbstractEventLoop) -> None:
+        if self.pipe is not None and loop is not self._loop:
+            self._loop = loop
+            loop.call_soon_threadsafe(loop.add_reader, self.pipe[0], self._begin_termination, loop)
+
+    def uninstall(self) -> None:
+        """Remove the handlers, and keep any that the application has installed in the meantime."""
+        current = _get_handler(signal.SIGTERM)
+        is_ours = self.handler is not None and current == self.handler
+        if self.handler is not None:
+            faulthandler.unregister(signal.SIGTERM)
+            self.handler = None
+            if not is_ours:
+                _set_handler(signal.SIGTERM, current)
+        if signal.getsignal(signal.SIGTERM) is _raise_exit:
+            try:
+                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            except ValueError:  # the block has moved to another thread
+                _set_handler(signal.SIGTERM, None)
+
+    def _install(self, for_main_thread: bool) -> None:
+        self.uninstall()
+        if _get_handler(signal.SIGTERM) is not None:
             return
+        if self.pipe is None:
+            self.pipe = os.pipe()
+            os.set_blocking(self.pipe[1], False)
+        if for_main_thread:
+            with contextlib.suppress(ValueError):  # a subinterpreter
+                signal.signal(signal.SIGTERM, _raise_exit)
+        has_python_handler = _get_handler(signal.SIGTERM) is not None
+        faulthandler.register(signal.SIGTERM, self.pipe[1], all_threads=False, chain=has_python_handler)
+        signal.siginterrupt(signal.SIGTERM, has_python_handler)
+        self.handler = _get_handler(signal.SIGTERM)
+
+    def _has_received_signal(self) -> bool:
+        assert self.pipe is not None
+        count = array.array("i", [0])
+        fcntl.ioctl(self.pipe[0], termios.FIONREAD, count)
+        return count[0] > 0
+
+    def _begin_termination(self, loop: asyncio.AbstractEventLoop) -> None:
+        assert self.pipe is not None
+        loop.remove_reader(self.pipe[0])
+        loop.call_later(GRACE_SECONDS, _terminate)
+        loop.call_later(REPEAT_SECONDS, self._repeat_signal)
+        self._is_terminating = True
+        for block in self.blocks.copy():
+            block.interrupt()
+
+    def _repeat_signal(self) -> None:
+        """Wake the main thread, in case another thread got the signal or it came just before a blocking call."""
+        if any(block.must_exit for block in self.blocks.copy()):
+            os.kill(os.getpid(), signal.SIGTERM)  # the kernel prefers the main thread
 
 
-@contextlib.contextmanager
-def wake_periodically(loop: asyncio.AbstractEventLoop) -> Iterator[None]:
-    """Wake an event loop regularly during the block, so that pending signal handlers run."""
-    timer: asyncio.TimerHandle
-
-    def reschedule() -> None:
-        nonlocal timer
-        timer = loop.call_later(SIGNAL_CHECK_SECONDS, reschedule)
-
-    timer = loop.call_later(SIGNAL_CHECK_SECONDS, reschedule)
-    try:
-        yield
-    finally:
-        timer.cancel()
+def _terminate() -> NoReturn:
+    _set_handler(signal.SIGTERM, None)
+    os.kill(os.getpid(), signal.SIGTERM)
+    os._exit(EXIT_STATUS)  # process 1 of a container survives the signal
 
 
-def _send_sigterm() -> None:
-    signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
-
-
-def _handle_sigterm(*_: object) -> None:
-    if os.getpid() in _terminating or not _interrupts:
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        signal.raise_signal(signal.SIGTERM)
-        raise SystemExit(EXIT_STATUS)  # process 1 of a container survives the signal
-    _terminating.add(os.getpid())
-    deadline = threading.Timer(GRACE_SECONDS, _send_sigterm)
-    deadline.daemon = True
-    deadline.start()
-    exits = [interrupt() for interrupt in tuple(_interrupts)]
-    if any(exits):
+def _raise_exit(*_: object) -> None:
+    if _state.pipe is None or not _state.blocks:  # the application saved this handler and restored it later
+        _terminate()
+    with contextlib.suppress(BlockingIOError):
+        os.write(_state.pipe[1], b"!")
+    if exiting := [block for block in _state.blocks.copy() if block.must_exit]:
+        for block in exiting:
+            block.must_exit = False
         raise SystemExit(EXIT_STATUS)
+
+
+_state = _State()
+_forking = threading.local()
+
+
+def _block_before_fork() -> None:
+    """Hold SIGTERM back, because a child that got it before its handlers are removed would tell the parent."""
+    _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+
+
+def _unblock_after_fork() -> None:
+    if (mask := getattr(_forking, "mask", None)) is not None:
+        _forking.mask = None
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _reset_in_child() -> None:
+    global _state
+    inherited, _state = _state, _State()
+    inherited.uninstall()
+    _unblock_after_fork()
+
+
+os.register_at_fork(before=_block_before_fork, after_in_parent=_unblock_after_fork, after_in_child=_reset_in_child)

@@ -10,8 +10,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Self
 
+from oneleader.runtime.coordination.redis_server import Endpoint
 from oneleader.runtime.coordination.service import LockService, UnavailableError
-from oneleader.runtime.coordination.tls import context_for
+from oneleader.runtime.coordination.tls import context_for, get_redis_context
+from oneleader.runtime.coordination.url_dialects import REDIS_TLS_OPTIONS
 from oneleader.runtime.coordination.urls import CoordinationUrlError, LockUrl, parse_lock_url
 from oneleader.runtime.text_file import TextDecodeError, read_text
 from oneleader.runtime.transport.addresses import is_loopback, parse_address
@@ -44,6 +46,10 @@ class ClientSettings:
             url.hosts, url.key, client, timeout, tls, encrypted, insecure, url.options, url.database, url.password, url
         )
 
+    def create_client(self) -> LockService:
+        """Return a new client, which connects on first use. Raise `ValueError` if a setting is invalid."""
+        return MAKERS[self.parsed_url.scheme](self)
+
     def directory(self) -> Path:
         """Return the directory of a `file://` URL."""
         if self.tls is not None:
@@ -59,6 +65,16 @@ class ClientSettings:
                 raise CoordinationUrlError(f"both ?{repeated[0]}= and [tls] configure TLS; remove one of them")
             options |= {"sslmode": "verify-full", **{name: str(path) for name, path in files.items() if path}}
         return replace(self.parsed_url, options=options).format_for_libpq()
+
+    def redis_endpoint(self) -> Endpoint:
+        """Return the server and the login of a Redis URL."""
+        if self.parsed_url.scheme == "unix" and self.tls is not None:
+            raise CoordinationUrlError("a Unix socket has no TLS; remove the TLS settings")
+        server = parse_address(self.host()) if self.hosts else Path("/", self.parsed_url.path)
+        tls_options = {name: value for name, value in self.options.items() if name in REDIS_TLS_OPTIONS}
+        context = get_redis_context(self.tls, tls_options) if self.encrypted else None
+        login = self.options.get("user"), self.options.get("password-file"), self.password
+        return Endpoint(server, context, self.user(""), self.database, login)
 
     def is_local(self) -> bool:
         """Return whether all hosts are local, so that nothing sent leaves this machine."""
@@ -136,8 +152,7 @@ def service_at(
         ModuleNotFoundError: The back end needs a library that is not installed.
     """
     try:
-        url = parse_lock_url(text, lock)
-        return MAKERS[url.scheme](ClientSettings.from_url(url, client, timeout, tls, insecure))
+        return ClientSettings.from_url(parse_lock_url(text, lock), client, timeout, tls, insecure).create_client()
     except TlsFilesError:
         raise
     except ValueError as problem:
@@ -258,15 +273,7 @@ def _create_consul(settings: ClientSettings) -> LockService:
 def _create_redis(settings: ClientSettings) -> LockService:
     from oneleader.runtime.coordination.redis import RedisLock
 
-    server = parse_address(settings.host())
-    return RedisLock(
-        server,
-        settings.key,
-        timeout=settings.timeout,
-        tls=settings.context(),
-        user=settings.user(""),
-        database=settings.database,
-    )
+    return RedisLock(settings.redis_endpoint(), settings.key, timeout=settings.timeout)
 
 
 def _create_postgresql(settings: ClientSettings) -> LockService:
@@ -290,6 +297,7 @@ MAKERS: Mapping[str, Callable[[ClientSettings], LockService]] = {
     "consul": _create_consul,
     "redis": _create_redis,
     "rediss": _create_redis,
+    "unix": _create_redis,
     "postgresql": _create_postgresql,
     "postgres": _create_postgresql,
     "file": _create_file,

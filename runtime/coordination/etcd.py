@@ -49,12 +49,13 @@ import msgspec
 
 from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
 from oneleader.runtime.coordination.http import Endpoints, Reply, is_busy, read_json, with_repeat
-from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 from oneleader.runtime.coordination.urls import suggest_leading_slash
 
 INVALID, NOT_FOUND, PERMISSION_DENIED, UNAUTHENTICATED = 3, 5, 7, 16
 """gRPC status codes, which the gateway passes on."""
 LEARNER = "etcdserver: rpc not supported for learner"
+LOGIN_REQUIRED = "etcdserver: user name is empty"
 NO_USERS = "etcdserver: authentication is not enabled"
 ATTEMPTS = 3
 RELEASE = re.compile(rb'"etcdserver": ?"3\.([45])\.(\d+)')
@@ -324,8 +325,9 @@ class EtcdLock:
             reply = await self._servers.ask("POST", path, body)
         if reply.status != 200 and _parse_error(reply).code != but:
             if _parse_error(reply).code == PERMISSION_DENIED:
-                raise UnavailableError(self._explain_permission_denied())
-            raise reply.make_unexpected_error(path)
+                raise RejectedError(self._explain_permission_denied())
+            error = reply.make_unexpected_error(path)
+            raise RejectedError(str(error)) if _parse_error(reply).message == LOGIN_REQUIRED else error
         return reply
 
     def _explain_permission_denied(self) -> str:
@@ -344,7 +346,8 @@ class EtcdLock:
         elif _parse_error(reply).message == NO_USERS:
             self._session_token = ""
         else:
-            raise reply.make_unexpected_error("/v3/auth/authenticate")
+            error = reply.make_unexpected_error("/v3/auth/authenticate")
+            raise RejectedError(str(error)) if _parse_error(reply).code == INVALID else error
 
     def _headers(self) -> Mapping[str, str]:
         return {"Authorization": self._session_token} if self._session_token else {}

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import msgspec
 
 from oneleader.runtime.coordination.client import import_optional
-from oneleader.runtime.coordination.service import UnavailableError
-from oneleader.runtime.coordination.tls import context_for
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
+from oneleader.runtime.coordination.tls import context_for, is_tls_rejection
 
 if TYPE_CHECKING:
     import httpx
@@ -39,7 +39,8 @@ class Reply(NamedTuple):
     def make_unexpected_error(self, what: str) -> UnavailableError:
         """Return the error for a response that the service's API does not document."""
         excerpt = self.body.decode("utf-8", "replace").strip()[:MAX_QUOTE_CHARACTERS]
-        return UnavailableError(f"{what} failed with status {self.status}: {excerpt}")
+        kind = RejectedError if self.status in (401, 403) else UnavailableError
+        return kind(f"{what} failed with status {self.status}: {excerpt}")
 
 
 Headers = Callable[[], Mapping[str, str]]
@@ -55,7 +56,7 @@ class Endpoints:
 
     A request that fails at one server is retried at the next, so it may be executed twice and must be idempotent.
     `unable` tells whether to try the next server after a reply, and `explain` returns the cause of such a reply if it
-    is known.
+    is a known misconfiguration.
     """
 
     def __init__(
@@ -105,7 +106,7 @@ class Endpoints:
             UnavailableError: No endpoint gave a usable reply.
         """
         content = content if body is None else msgspec.json.encode(body)
-        reason = "no endpoint"
+        reason, is_permanent = "no endpoint", True
         for _ in range(ATTEMPTS_PER_ENDPOINT * len(self._urls)):
             url = self._urls[self._current]
             try:
@@ -115,13 +116,15 @@ class Endpoints:
                     )
             except (self._httpx.HTTPError, OSError) as error:  # OSError includes TimeoutError
                 reason = f"{url}: {_describe_error(error)}"
+                is_permanent &= is_tls_rejection(error)
             else:
                 reply = Reply(response.status_code, response.content, response.headers)
                 if not (unable or self._unable)(reply):
                     return reply
                 reason = f"{url}: {self._explain(reply) or reply.make_unexpected_error(f'{method} {path}')}"
+                is_permanent &= self._explain(reply) is not None
             self._current = (self._current + 1) % len(self._urls)
-        raise UnavailableError(reason)
+        raise (RejectedError if is_permanent else UnavailableError)(reason)
 
     @contextlib.asynccontextmanager
     async def stream(

@@ -1,6 +1,6 @@
 """A lock in PostgreSQL: one row that records the holder, the fencing token and the expiry time.
 
-**Requests.** Each operation is one autocommit statement, so a paused client never holds a row lock. A release notifies
+**Requests.** Each operation is one statement, so a paused client never holds a row lock. A release notifies
 the waiters. Behind a pooler such as PgBouncer, they poll instead.
 
 **The fencing token** is a counter in the row, which is never deleted. Every new grant increments it.
@@ -14,22 +14,23 @@ the waiters. Behind a pooler such as PgBouncer, they poll instead.
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
 import secrets
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
 
 from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
-from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Row, Session, make_create_statement
+from oneleader.runtime.coordination.postgresql_connection import Row
+from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, Session, Table
 from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.sharing import wait_for_event
 
 POLL_INTERVAL_SECONDS = 0.25
 """Seconds between two reads of the lock by a waiter that cannot receive notifications."""
 FREE_LOCK_POLL_SECONDS = 1.0
 """Seconds until a waiter that does receive them reads a free lock again, to learn when the next lease expires."""
 
-CREATE_TABLE = make_create_statement(
+TABLE = Table(
     "oneleader_locks", "name text PRIMARY KEY, holder text, token bigint NOT NULL, expires_at timestamptz NOT NULL"
 )
 # The NOT EXISTS clause only spares a refused request the row lock and the transaction ID.
@@ -64,8 +65,7 @@ class PostgresLock:
         if not name:
             raise ValueError("the lock's name must not be empty")
         self._calls = Calls(timeout)
-        self._url, self._name = url, name
-        self._session = Session(url, CREATE_TABLE)
+        self._session = Session(url, TABLE, name, timeout)
         self._channel = f"oneleader_{hashlib.sha256(name.encode()).hexdigest()[:32]}"
         self._me = secrets.token_hex(16)
         self._time_to_live = 0.0
@@ -106,34 +106,21 @@ class PostgresLock:
                 if self._time_to_live:
                     await self._run(RELEASE, token=None)
         self._calls.end()
-        self._session.disconnect()
+        self._session.database.release()
 
     async def _watch(self, notify: Callable[[], None]) -> None:
         """Call `notify` when the lock is released or its lease expires."""
-        listener = Session(self._url, CREATE_TABLE)
-        try:
-            async with asyncio.timeout(self._calls.timeout):
-                is_listening = await listener.listen(self._channel)
-            if not is_listening:
-                listener.disconnect()
-            loop = asyncio.get_running_loop()
-            restart_at = loop.time() + WATCH_RESTART_SECONDS
-            while loop.time() < restart_at:
+        subscriptions = self._session.database.get().subscriptions
+        with subscriptions.subscribe(self._channel) as woken:
+            while True:
                 async with self._calls.turn():
                     row = await self._run(SECONDS_LEFT)
                 seconds_left = 0.0 if row is None else max(0.0, row[0])
                 if not seconds_left:
                     notify()
-                if is_listening:
-                    seconds = min(seconds_left or FREE_LOCK_POLL_SECONDS, WATCH_RESTART_SECONDS)
-                    await listener.wait_for_notification(seconds)
-                else:
-                    await asyncio.sleep(POLL_INTERVAL_SECONDS)
-        except TimeoutError:
-            return
-        finally:
-            listener.disconnect()
+                limit = WATCH_RESTART_SECONDS if self._channel in subscriptions.confirmed else POLL_INTERVAL_SECONDS
+                await wait_for_event(woken, min(seconds_left or FREE_LOCK_POLL_SECONDS, limit))
 
     async def _run(self, statement: str, **parameters: int | None) -> Row | None:
-        common = {"name": self._name, "me": self._me, "channel": self._channel, "seconds": self._time_to_live}
+        common = {"me": self._me, "channel": self._channel, "seconds": self._time_to_live}
         return await self._session.fetch(statement, {**common, **parameters})

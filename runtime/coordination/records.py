@@ -11,7 +11,7 @@ from typing import NamedTuple, Protocol, TypeVar
 import msgspec
 
 from oneleader.runtime.coordination.client import Calls, validate_time_to_live
-from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 
 POLL_INTERVAL_SECONDS = 0.1
 
@@ -27,13 +27,17 @@ class Snapshot(NamedTuple):
     """The Unix time on the store's clock."""
     version: str = ""
     """Identifies the write, for a store that does not compare `text`."""
+    min_token: int = 0
+    """A lower bound for a new token, from the clock of a store that may have lost the earlier ones."""
+    repair: str = "delete it"
+    """How to repair the record if it is damaged."""
 
     def decode(self, kind: type[ValueT]) -> ValueT:
-        """Parse the record as JSON. An empty one gives the defaults. Raise `UnavailableError` if it is damaged."""
+        """Parse the record as JSON. An empty one gives the defaults. Raise `RejectedError` if it is damaged."""
         try:
             return msgspec.json.decode(self.text or "{}", type=kind)
         except msgspec.DecodeError as error:
-            raise UnavailableError(f"the stored record is damaged: {error}") from None
+            raise RejectedError(f"the stored record is damaged ({error}); stop its clients and {self.repair}") from None
 
 
 class Record(Protocol):
@@ -51,7 +55,7 @@ class Record(Protocol):
         ...
 
     def disconnect(self) -> None:
-        """Close the connection to the store, if there is one."""
+        """Give up the connections to the store, if there are any."""
         ...
 
 
@@ -134,7 +138,8 @@ class RecordLock:
         """Apply `change` atomically and return its result. Nothing is written if that is None."""
         while True:
             snapshot = await self._record.read()
-            state = change(snapshot.decode(_LockState), snapshot.now)
+            stored = snapshot.decode(_LockState) if snapshot.text else _LockState(token=snapshot.min_token)
+            state = change(stored, snapshot.now)
             if state is None or await self._record.swap(snapshot, msgspec.json.encode(state).decode()):
                 return state
 

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import ssl
+from pathlib import Path
 from typing import TypeAlias
 
-from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
+from oneleader.runtime.coordination.tls import is_tls_rejection
 from oneleader.runtime.transport.addresses import Address
 
 Reply: TypeAlias = "int | str | list[Reply] | None"
@@ -16,6 +18,10 @@ MAX_REPLY_BYTES = 1024 * 1024
 
 class RedisReplyError(UnavailableError):
     """The server replied with an error."""
+
+    def __init__(self, reply: str) -> None:
+        super().__init__(f"Redis: {reply}")
+        self.code = reply.partition(" ")[0]
 
 
 class Connection:
@@ -29,21 +35,19 @@ class Connection:
 
     async def ask(self, *words: str | int) -> Reply:
         """Send a command and return its reply. Raise `RedisReplyError` for an error reply."""
+        self.send(*words)
+        return await self.receive()
+
+    def send(self, *words: str | int) -> None:
         parts = [str(word).encode() for word in words]
         self._writer.write(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in parts))
+
+    async def receive(self) -> Reply:
+        """Wait for the next reply, or for the next message of a subscription."""
         try:
             return await self._read_reply()
         except (OSError, ValueError, EOFError) as error:
-            raise UnavailableError(f"the connection to Redis failed: {str(error) or type(error).__name__}") from error
-
-    async def wait_for_data(self) -> None:
-        """Wait until the server sends anything at all. This is for a connection that has subscribed to a channel."""
-        try:
-            data = await self._reader.read(MAX_REPLY_BYTES)
-        except OSError as error:
-            raise UnavailableError(f"the connection to Redis failed: {error}") from error
-        if not data:
-            raise UnavailableError("Redis closed the connection")
+            raise _describe_failure("the connection to Redis failed", error) from error
 
     def close(self) -> None:
         self._writer.transport.abort()
@@ -55,7 +59,7 @@ class Connection:
             case b"+":
                 return rest.decode()
             case b"-":
-                raise RedisReplyError(f"Redis: {rest.decode('utf-8', 'replace')}")
+                raise RedisReplyError(rest.decode("utf-8", "replace"))
             case b":":
                 return int(rest)
             case b"$" if int(rest) < 0:
@@ -67,9 +71,16 @@ class Connection:
         raise ValueError(f"unexpected reply from Redis: {line[:60]!r}")
 
 
-async def connect(server: Address, tls: ssl.SSLContext | None) -> Connection:
-    """Connect to `server`, or raise `UnavailableError`."""
+async def connect(server: Address | Path, tls: ssl.SSLContext | None) -> Connection:
+    """Connect to a TCP address or a Unix socket, or raise `UnavailableError`."""
     try:
+        if isinstance(server, Path):
+            return Connection(*await asyncio.open_unix_connection(server))
         return Connection(*await asyncio.open_connection(server.host, server.port, ssl=tls))
     except (OSError, UnicodeError) as error:
-        raise UnavailableError(f"{server}: {error}") from error
+        raise _describe_failure(str(server), error) from error
+
+
+def _describe_failure(context: str, error: Exception) -> UnavailableError:
+    kind = RejectedError if is_tls_rejection(error) else UnavailableError
+    return kind(f"{context}: {str(error) or type(error).__name__}")

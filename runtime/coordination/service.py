@@ -36,6 +36,10 @@ class UnavailableError(Exception):
     """
 
 
+class RejectedError(UnavailableError):
+    """The service cannot be used as it is configured, for example with a wrong password. Waiting will not help."""
+
+
 class LockService(Protocol):
     """One client of one lock. Its requests are handled one at a time.
 

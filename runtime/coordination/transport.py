@@ -18,6 +18,7 @@ import asyncio
 import logging
 import time
 from collections import deque
+from collections.abc import Callable
 from typing import Any, Final
 
 from oneleader.runtime.coordination import SERVICE
@@ -69,6 +70,8 @@ class CoordinationTransport:
         if not time_to_live > 0:
             raise NotAClientError(f"{process.protocol} does not define the duration of a {SERVICE.kind}'s lease")
         self.address = redact(where)
+        self.on_failure: Callable[[Exception], bool] = lambda _: False
+        """Called when a request fails. Returns whether it reports the error, which is otherwise logged."""
         self._service = service
         self._time_to_live = time_to_live
         self._received = received
@@ -91,6 +94,7 @@ class CoordinationTransport:
         self._rests_until = 0.0
         self._answered: bool | None = None
         self._logged_failures: set[str] = set()
+        self._is_busy = False
         self._closed = False
         self._warned = False
 
@@ -99,17 +103,39 @@ class CoordinationTransport:
         """See `Transport`."""
         return self._stats
 
-    async def start(self) -> None:
-        """See `Transport`."""
-        loop = asyncio.get_running_loop()
-        self._tasks = loop.create_task(self._process_requests()), loop.create_task(self._watch())
+    async def start(self, *, watch: bool = True) -> None:
+        """See `Transport`. Without `watch`, the client gets no `freed` hints before `start_watching`."""
+        self._tasks = (asyncio.create_task(self._process_requests()),)
+        if watch:
+            self.start_watching()
+
+    def start_watching(self) -> None:
+        if len(self._tasks) == 1:
+            self._tasks += (asyncio.create_task(self._watch()),)
+
+    def stop_watching(self) -> None:
+        """Stop the `freed` hints for good."""
+        for task in self._tasks[1:]:
+            task.cancel()
+
+    async def finish_request(self, seconds: float | None) -> None:
+        """Accept no more requests, and wait at most `seconds` for the one in progress.
+
+        An acquisition that is cancelled instead may take effect after the release that is meant to undo it.
+        """
+        self._closed = True
+        self._waiting.clear()
+        self._has_requests.set()
+        if self._is_busy:
+            await asyncio.wait(self._tasks[:1], timeout=seconds)
 
     async def close(self) -> None:
         """See `Transport`. A held lock is released if the service is reachable."""
         self._closed = True
         for task in self._tasks:
             task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        if self._is_busy or len(self._tasks) > 1:
+            await asyncio.gather(*self._tasks, return_exceptions=True)
         await self._service.close()
 
     def send(self, to: Name, payload: bytes) -> None:
@@ -154,18 +180,22 @@ class CoordinationTransport:
     # Requests, handled one at a time
 
     async def _process_requests(self) -> None:
-        while True:
-            while not self._waiting:
+        while not self._closed:
+            if not self._waiting:
                 self._has_requests.clear()
                 await self._has_requests.wait()
+                continue
             letter = self._waiting.popleft()
+            self._is_busy = True
             try:
                 answer = await self._answer(letter.message)
             except UnavailableError as problem:
-                self._report_failure(str(problem))
+                if not self.on_failure(problem):
+                    self._report_failure(str(problem))
             except Exception as problem:  # otherwise the client would silently stop making requests
                 log.debug("traceback of the lock service error", exc_info=True)
-                self._report_failure(f"{type(problem).__name__}: {problem}")
+                if not self.on_failure(problem):
+                    self._report_failure(f"{type(problem).__name__}: {problem}")
             else:
                 if self._answered is False:
                     log.info("the lock service at %s is usable again", self.address)
@@ -174,6 +204,8 @@ class CoordinationTransport:
                 if answer is not None:
                     self._pending = None
                     self._deliver(answer, letter.number)
+            finally:
+                self._is_busy = False
 
     def _report_failure(self, cause: str) -> None:
         """Log each new cause: a server that was down may come back and reject the password."""

@@ -3,11 +3,12 @@
 With a lock name (the `lock` argument or `?lock=NAME`), the URL is an ordinary URL of the service: the port is optional,
 and it may carry credentials and a Redis database. Without one, the URL's path names the lock.
 
-A URL may contain a password, so error messages never repeat it as a whole.
+A malformed URL can have its password in any part, so error messages quote only what cannot belong to one.
 """
 
 from __future__ import annotations
 
+import functools
 import json
 import re
 from collections.abc import Mapping
@@ -15,6 +16,14 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 from urllib.parse import SplitResult, parse_qsl, quote, quote_plus, unquote, urlencode, urlsplit
 
+from oneleader.runtime.coordination.url_dialects import (
+    LIBPQ_PARAMETERS,
+    LIBPQ_SECRETS,
+    REDIS_TLS_OPTIONS,
+    translate_postgresql_options,
+    translate_redis_options,
+    translate_url,
+)
 from oneleader.runtime.transport.addresses import AddressError, parse_address
 
 
@@ -38,19 +47,21 @@ SCHEMES: Mapping[str, Scheme] = {
     "zookeeper": Scheme("zookeeper://HOST[:PORT][,HOST[:PORT]][/CHROOT]", 2181, ("tick", *_LOGIN)),
     "kubernetes": Scheme("kubernetes://HOST[:PORT]/NAMESPACE", 443, ("token-file",)),
     "consul": Scheme("consul://HOST[:PORT]", 8500, ("lock-delay", "token-file")),
-    "redis": Scheme("redis://HOST[:PORT][/DATABASE]", 6379, ("db", *_LOGIN)),
-    "rediss": Scheme("rediss://HOST[:PORT][/DATABASE]", 6379, ("db", *_LOGIN)),
+    "redis": Scheme("redis://HOST[:PORT][/DATABASE]", 6379, ("db", "prefix", *_LOGIN)),
+    "rediss": Scheme("rediss://HOST[:PORT][/DATABASE]", 6379, ("db", "prefix", *_LOGIN, *REDIS_TLS_OPTIONS)),
+    "unix": Scheme("unix:///REDIS_SOCKET[?db=DATABASE]", None, ("db", "prefix", *_LOGIN)),
     "postgresql": Scheme("postgresql://[USER[:PASSWORD]@][HOST][:PORT][/DATABASE]", None, ()),
     "postgres": Scheme("postgres://[USER[:PASSWORD]@][HOST][:PORT][/DATABASE]", None, ()),
     "file": Scheme("file:///DIRECTORY", None, ()),
 }
 POSTGRESQL = ("postgresql", "postgres")
-_LIBPQ_SECRETS = ("sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key")
 _REDIS = ("redis", "rediss")
 _SET_LOCK = 'set lock = "NAME"'
 _DATABASE = re.compile(r"[0-9]{1,9}")
-_LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{1,5})?")
-_SQLALCHEMY_DRIVER = re.compile(r"^postgresql\+[a-z0-9_]+://")
+_LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{0,5})?")
+_MISPLACED_PASSWORD = re.compile(r"(password|pwd)\s*=", re.IGNORECASE)
+_SECRET_NAME = re.compile(r"pass|pwd|secret|auth|_key$", re.IGNORECASE)
+_UNESCAPED_AT = "invalid URL with an `@` after the host: percent-encode `/`, `?`, `#` and `@` in the user and password"
 _DNS_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 
 
@@ -60,7 +71,7 @@ class LockUrl:
 
     scheme: str
     hosts: tuple[str, ...]
-    """Each as `HOST:PORT`. For PostgreSQL, they are as written in the URL, and `file://` has none."""
+    """Each as `HOST:PORT`. For PostgreSQL, they are as written in the URL, and a path has none."""
     path: str
     """Without the slashes around it."""
     lock: str | None
@@ -72,17 +83,16 @@ class LockUrl:
     def key(self) -> str:
         """The lock's name at the service: `NAMESPACE/NAME` for Kubernetes, the path below the root for ZooKeeper."""
         if self.lock is None:
-            return self.path
+            return self.options.get("prefix", "") + self.path
         if self.scheme in ("kubernetes", "zookeeper"):
             return f"{self.path}/{self.lock.removeprefix('/')}".removeprefix("/")
-        return self.lock
+        return self.options.get("prefix", "") + self.lock
 
     @property
     def database(self) -> int:
         """The number of the Redis database; 0 for other services."""
-        if self.lock is None or self.scheme not in _REDIS:
-            return 0
-        return int(self.options.get("db") or self.path or 0)
+        has_database_in_path = self.lock is not None and self.scheme in _REDIS
+        return int(self.options.get("db") or (has_database_in_path and self.path) or 0)
 
     def format(self, *, with_password: bool = False) -> str:
         """Return one URL that includes the lock name. Credentials are in the query, never before the `?`."""
@@ -90,7 +100,7 @@ class LockUrl:
         if with_password and self.password is not None:
             query["password"] = self.password
         if not with_password:
-            query = {name: value for name, value in query.items() if name not in _LIBPQ_SECRETS}
+            query = {name: value for name, value in query.items() if name not in LIBPQ_SECRETS}
         path = self.path if self.lock is None else quote(self.path)
         base = f"{self.scheme}://{','.join(self.hosts)}/{path}".removesuffix("/")
         escape = quote if self.scheme in POSTGRESQL else quote_plus
@@ -115,23 +125,7 @@ def parse_lock_url(text: str, lock: str | None = None) -> LockUrl:
         raise CoordinationUrlError(f"not the URL of a lock service: expected a string, got {type(text).__name__}")
     if not isinstance(lock, str | None):
         raise CoordinationUrlError(f"invalid lock name {lock!r}: expected a string")
-    try:
-        parts = urlsplit(_SQLALCHEMY_DRIVER.sub("postgresql://", text))
-    except ValueError:  # its message may quote the credentials
-        raise CoordinationUrlError(
-            "invalid URL: check the brackets, and percent-encode the user and password"
-        ) from None
-    try:
-        return _parse(parts, lock)
-    except (CoordinationUrlError, AddressError, UnicodeDecodeError) as problem:
-        if parts.netloc and "@" in parts.path + parts.query + parts.fragment:
-            # An unescaped character may have split a password, and the message could quote a part of it.
-            raise CoordinationUrlError(
-                "invalid URL with an `@` after the host: percent-encode `/`, `?`, `#` and `@` in the user and password"
-            ) from None
-        if isinstance(problem, UnicodeDecodeError):
-            raise CoordinationUrlError("invalid URL: a percent-encoded part is not UTF-8") from None
-        raise CoordinationUrlError(str(problem)) from None
+    return _translate_and_parse(text, lock)
 
 
 def redact(text: str) -> str:
@@ -139,8 +133,8 @@ def redact(text: str) -> str:
     try:
         url = parse_lock_url(text)
     except CoordinationUrlError:
-        return "(invalid URL)" if "@" in text else text.partition("?")[0]
-    return text if url.password is None and url.options.keys().isdisjoint(_LIBPQ_SECRETS) else url.format()
+        return text if re.fullmatch(r"(\w+://[\w.-]+(:[0-9]{1,5})?)?(/[\w./-]*)?|\w+", text) else "(invalid URL)"
+    return text if url.password is None and url.options.keys().isdisjoint(LIBPQ_SECRETS) else url.format()
 
 
 def find_ambiguities(text: str) -> list[str]:
@@ -182,25 +176,48 @@ def suggest_leading_slash(key: str) -> str:
     return f"set {format_lock_setting(decoded if decoded.startswith('/') else f'/{key}')}"
 
 
+@functools.lru_cache(maxsize=256)
+def _translate_and_parse(text: str, lock: str | None) -> LockUrl:
+    try:
+        text.encode()
+        text = translate_url(text)
+    except ValueError as problem:
+        reason = "invalid URL: it is not UTF-8" if isinstance(problem, UnicodeError) else str(problem)
+        raise CoordinationUrlError(reason) from None
+    try:
+        parts = urlsplit(text)
+    except ValueError:  # its message may quote the credentials
+        raise CoordinationUrlError(
+            "invalid URL: check the brackets, and percent-encode the user and password"
+        ) from None
+    if parts.scheme in SCHEMES and parts.scheme not in ("file", "unix") and not re.match(r"\w+://", text):
+        raise CoordinationUrlError(f"expected two slashes after the scheme: {SCHEMES[parts.scheme].form}")
+    try:
+        return _parse(parts, lock)
+    except ValueError as problem:
+        if parts.netloc and "@" in parts.path + parts.query + parts.fragment:
+            # An unescaped character may have split a password, and the message could quote a part of it.
+            raise CoordinationUrlError(_UNESCAPED_AT) from None
+        if isinstance(problem, UnicodeError):
+            raise CoordinationUrlError("invalid URL: a percent-encoded part is not UTF-8") from None
+        raise CoordinationUrlError(str(problem)) from None
+
+
 def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
     if not parts.scheme and parts.path.startswith("/"):
         raise CoordinationUrlError("not the URL of a lock service; for a directory, put file:// before its path")
     if parts.scheme not in SCHEMES:
         schemes = ", ".join(f"{name}://" for name in SCHEMES)
         raise CoordinationUrlError(f"not the URL of a lock service; expected {schemes}")
-    form = SCHEMES[parts.scheme].form
     if parts.fragment:
         raise CoordinationUrlError("the URL cannot have a fragment; write `#` in a password as %23")
-    credentials, at, hosts = parts.netloc.rpartition("@")
-    if parts.scheme == "file":
-        if parts.netloc not in ("", "localhost") or not parts.path.startswith("/") or not parts.path.strip("/"):
-            raise CoordinationUrlError(f"expected the absolute path of a directory, with three slashes: {form}")
-    elif not hosts and parts.scheme not in POSTGRESQL:
-        raise CoordinationUrlError(f"the URL has no host; expected {form}")
+    credentials, at, _ = parts.netloc.rpartition("@")
+    hosts = _split_hosts(parts)
     options = _parse_options(parts)
     if "lock" in options and lock not in (None, options["lock"]):
         raise CoordinationUrlError("`lock` and ?lock= name different locks; remove one of them")
     lock = options.pop("lock", lock)
+    _reject_misplaced_password(parts, hosts, options)
     path = parts.path.strip("/")
     if lock is None:
         _reject_without_lock(parts.scheme, path, bool(at), options)
@@ -211,33 +228,63 @@ def _parse(parts: SplitResult, lock: str | None) -> LockUrl:
     password = options.pop("password", None) or None
     if password is not None and "password-file" in options:
         raise CoordinationUrlError("the URL has both a password and password-file; remove one of them")
-    if parts.scheme == "file":
-        return LockUrl(parts.scheme, (), path, lock, options)
-    if parts.scheme in POSTGRESQL:
-        if not all(_LIBPQ_HOST.fullmatch(host) for host in hosts.split(",")):
-            raise CoordinationUrlError(f"invalid host or port; expected {form}")
-        return LockUrl(parts.scheme, tuple(hosts.split(",")), path, lock, options, password)
-    addresses = tuple(_add_port(host, parts.scheme, lock, path) for host in hosts.split(","))
-    return LockUrl(parts.scheme, addresses, path, lock, options, password)
+    if parts.scheme not in POSTGRESQL:
+        hosts = tuple(_add_port(host, parts.scheme, lock, path) for host in hosts)
+    return LockUrl(parts.scheme, hosts, path, lock, options, password)
+
+
+def _split_hosts(parts: SplitResult) -> tuple[str, ...]:
+    hosts, form = parts.netloc.rpartition("@")[2], SCHEMES[parts.scheme].form
+    if parts.scheme in ("file", "unix"):
+        if hosts not in ("", "localhost") or not parts.path.startswith("/") or not parts.path.strip("/"):
+            kind = "directory" if parts.scheme == "file" else "socket"
+            raise CoordinationUrlError(f"expected the absolute path of a {kind}, with three slashes: {form}")
+        return ()
+    if not hosts and parts.scheme in _REDIS and "@" not in parts.path:
+        return ("localhost",)  # as in redis-py and Celery
+    if not hosts and parts.scheme not in POSTGRESQL:
+        raise CoordinationUrlError(f"the URL has no host; expected {form}")
+    if not all(_LIBPQ_HOST.fullmatch(host) for host in hosts.split(",")):
+        raise CoordinationUrlError(f"invalid host or port; expected {form}, with brackets around an IPv6 address")
+    return tuple(hosts.split(","))
 
 
 def _parse_options(parts: SplitResult) -> dict[str, str]:
-    is_libpq = parts.scheme in POSTGRESQL  # libpq checks the options itself, and does not read `+` as a space
+    is_libpq = parts.scheme in POSTGRESQL  # libpq does not read `+` as a space
     query = parts.query.replace("+", "%2B") if is_libpq else parts.query
-    pairs = parse_qsl(query, keep_blank_values=True, errors="strict")
-    options, known = dict(pairs), ("lock", *SCHEMES[parts.scheme].options)
-    if unknown := [name for name in options if name not in known and not is_libpq]:
-        # After ?password=, it may be the rest of a password with an unescaped `&`.
-        name = "" if "password" in options else f" `{unknown[0]}`"
-        raise CoordinationUrlError(f"unknown option{name}; {parts.scheme}:// accepts {', '.join(known)}")
-    if len(pairs) != len(options):
+    written = parse_qsl(query, keep_blank_values=True, errors="strict")
+    known = ("lock", *(LIBPQ_PARAMETERS if is_libpq else SCHEMES[parts.scheme].options))
+    if is_libpq:
+        pairs = translate_postgresql_options(written)
+    else:
+        pairs = translate_redis_options(written) if parts.scheme in (*_REDIS, "unix") else written
+    if (unknown := next((name for name, _ in pairs if name not in known), None)) is not None:
+        if parts.scheme == "redis" and unknown in REDIS_TLS_OPTIONS:
+            raise CoordinationUrlError(f"?{unknown}= needs TLS; start the URL with rediss://")
+        names = [name for name, _ in written]
+        if any(map(_SECRET_NAME.search, names[: names.index(unknown)] if unknown in names else names)):
+            which = "after the password (write `&` in a password as %26)"  # it may be the rest of the password
+        else:
+            which = f"`{unknown}`" if re.fullmatch(r"[\w.-]+", unknown) and "@" not in query else "in the URL"
+        accepted = "libpq's parameters" if is_libpq else ", ".join(known)
+        raise CoordinationUrlError(f"unknown option {which}; {parts.scheme}:// accepts {accepted}")
+    if len(pairs) != len(options := dict(pairs)):
         raise CoordinationUrlError("an option appears twice in the URL")
     return options
 
 
+def _reject_misplaced_password(parts: SplitResult, hosts: tuple[str, ...], options: Mapping[str, str]) -> None:
+    """Reject a URL whose password would be taken for something else, which messages and the server's errors quote."""
+    if parts.scheme in (*POSTGRESQL, "unix") and "@" in parts.path:
+        raise CoordinationUrlError(_UNESCAPED_AT)
+    values = [value for name, value in options.items() if name not in ("password", *LIBPQ_SECRETS)]
+    if parts.scheme != "file" and any(map(_MISPLACED_PASSWORD.search, (*hosts, parts.path, *values))):
+        raise CoordinationUrlError("`password=` is inside another part of the URL; check the `?` and `&` before it")
+
+
 def _reject_without_lock(scheme: str, path: str, has_credentials: bool, options: Mapping[str, str]) -> None:
     """Reject the features of an ordinary URL, whose path must not be mistaken for the name of a lock."""
-    if not path or scheme in (*POSTGRESQL, "file"):
+    if not path or scheme in (*POSTGRESQL, "file", "unix"):
         raise CoordinationUrlError(f"the lock has no name; {_SET_LOCK}")
     if scheme == "rediss" or "db" in options:
         raise CoordinationUrlError(f"rediss:// and ?db= need a separate lock name; {_SET_LOCK}")
@@ -251,22 +298,27 @@ def _check_lock_and_path(scheme: str, lock: str, path: str, options: Mapping[str
     expected = f"with `lock`, expected {SCHEMES[scheme].form}"
     if scheme == "kubernetes":
         if not re.fullmatch(_DNS_LABEL, path):
-            raise CoordinationUrlError(f"invalid namespace {path!r}; {expected}")
+            raise CoordinationUrlError(f"invalid namespace {_quote(path)}; {expected}")
         if not re.fullmatch(rf"{_DNS_LABEL}(\.{_DNS_LABEL})*", lock) or len(lock) > 253:
             raise CoordinationUrlError(
                 f"invalid Lease name {lock!r}: use up to 253 lowercase letters, digits, `-` and `.`"
             )
-    elif scheme in _REDIS:
-        databases = [*([path] if path else []), *([options["db"]] if "db" in options else [])]
+    elif scheme in (*_REDIS, "unix"):
+        databases = [*([path] if path and scheme != "unix" else []), *([options["db"]] if "db" in options else [])]
         if invalid := [text for text in databases if not _DATABASE.fullmatch(text)]:
-            raise CoordinationUrlError(f"invalid database number {invalid[0]!r}; {expected}")
+            raise CoordinationUrlError(f"invalid database number {_quote(invalid[0])}; {expected}")
         if len(set(map(int, databases))) > 1:
             raise CoordinationUrlError("the path and ?db= name different databases; remove one of them")
     elif scheme == "file":
         if "\0" in path:
-            raise CoordinationUrlError(f"invalid directory {path!r}; {expected}")
+            raise CoordinationUrlError(f"the directory contains a null character; {expected}")
     elif path and (scheme not in ("zookeeper", *POSTGRESQL) or "@" in path):
-        raise CoordinationUrlError(f"unexpected path /{path}; {expected}")
+        raise CoordinationUrlError(f"unexpected path /{_quote(path, '')}; {expected}")
+
+
+def _quote(part: str, mark: str = "'") -> str:
+    """Quote a part of a URL, unless it has punctuation, which suggests that it includes credentials."""
+    return mark + part + mark if re.fullmatch(r"[\w./-]*", part) else "(not shown)"
 
 
 def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> None:
@@ -276,6 +328,8 @@ def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> 
         alternative = "?token-file=FILE" if "token-file" in SCHEMES[scheme].options else "a certificate in [tls]"
         raise CoordinationUrlError(f"{scheme}:// takes no user or password; use {alternative}")
     user, _, password = credentials.partition(":")
+    if user == "default" and not password and scheme in (*_REDIS, "unix") and not options.keys() & set(_LOGIN):
+        return  # Redis logs every new connection in as this user
     for name, value in (("user", user), ("password", password)):
         if value and name in options:
             raise CoordinationUrlError(f"the {name} appears twice in the URL")
@@ -295,7 +349,11 @@ def _add_port(host: str, scheme: str, lock: str | None, path: str) -> str:
                 f"the lock has no name; {_SET_LOCK} to use database {path} on port {default_port}"
             )
         if lock is None:
-            raise CoordinationUrlError(f"there is no port in {host!r}; add :{default_port}, or {_SET_LOCK}")
+            raise CoordinationUrlError(f"there is no port in {_quote(host)}; add :{default_port}, or {_SET_LOCK}")
         host = f"{host}:{default_port}"
-    parse_address(host)
+    try:
+        parse_address(host)
+    except AddressError:  # its message quotes the port, which is the password if the `@` is missing
+        reason = "invalid host or port" if ":" in host else "the port is missing"
+        raise CoordinationUrlError(f"{reason}; expected {SCHEMES[scheme].form}") from None
     return host

@@ -54,7 +54,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from oneleader.runtime.coordination.client import Calls, import_optional, validate_time_to_live
-from oneleader.runtime.coordination.service import Grant, UnavailableError
+from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 from oneleader.runtime.coordination.tls import context_for
 from oneleader.runtime.coordination.zookeeper_session import Session, create_tls_handler, in_loop
 from oneleader.runtime.transport.tls import TlsFiles
@@ -310,7 +310,10 @@ class ZooKeeperLock:
         except self._errors.NoNodeError:
             raise
         except (self._errors.KazooException, OSError) as error:
-            raise UnavailableError(f"ZooKeeper: {str(error) or type(error).__name__}") from error
+            is_denied = isinstance(error, self._errors.NoAuthError | self._errors.AuthFailedError)
+            raise (RejectedError if is_denied else UnavailableError)(
+                f"ZooKeeper: {str(error) or type(error).__name__}"
+            ) from error
 
 
 def _sequence_number(name: str) -> int | None:

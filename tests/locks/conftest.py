@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import secrets
-import signal
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -52,11 +51,3 @@ def file_url(tmp_path: Path) -> str:
 def name() -> str:
     """A unique name that needs escaping in a URL, a path and a query."""
     return f"../it's 100% a+b&é/{secrets.token_hex(4)}"
-
-
-@pytest.fixture(autouse=True)
-def restore_sigterm() -> Iterator[None]:
-    """Remove the handler that a `Lock` installs, so that other tests do not inherit it."""
-    previous = signal.getsignal(signal.SIGTERM)
-    yield
-    signal.signal(signal.SIGTERM, previous)

@@ -18,7 +18,7 @@ TTL_SECONDS = 1.5
 SLOT_SECONDS = 0.25
 MAX_SKEW_SECONDS = 0.4
 THREADS_PER_JOB = 3
-"""Every call opens a connection. Without a limit, the calls that pile up during a fault overload a busy machine."""
+"""Without a limit, the calls that pile up during a fault overload a busy machine."""
 
 
 def record(**event: object) -> None:

@@ -14,7 +14,7 @@ from datetime import UTC, datetime, timedelta, timezone
 import psycopg
 import pytest
 
-from oneleader import Claim, ClaimLostError, ClockSkewError, Once, UnavailableError
+from oneleader import Claim, ClaimLostError, ClockSkewError, Once, Skip, UnavailableError
 from oneleader.locks.claims import MAX_CLAIMS, JobClaims, SlotStatus
 from oneleader.runtime.coordination.file import FileRecord
 from oneleader.runtime.coordination.records import Snapshot
@@ -76,7 +76,7 @@ def test_failed_job_is_retried_only_at_least_once(store: Store, name: str, guara
 def test_slot_in_the_future_is_rejected_and_not_used_up(store: Store, name: str) -> None:
     with pytest.raises(ClockSkewError):
         try_claim(store.url, name, datetime.now(UTC) + 2 * HOUR)
-    assert try_claim(store.url, name) == Claim(NOON, 1)
+    assert try_claim(store.url, name).slot == NOON
 
 
 def test_removed_claims_do_not_reopen_their_slots() -> None:
@@ -124,7 +124,7 @@ try:
     with oneleader.Once(url, name, per="1h", at=noon, guarantee=guarantee, ttl=1) as claim:
         if table:
             claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
-        print("claimed")
+        print(claim.token)
         os.kill(os.getpid(), signal.SIGSTOP)
 except oneleader.ClaimLostError:
     sys.exit(7)
@@ -134,8 +134,8 @@ except oneleader.ClaimLostError:
 @pytest.mark.slow
 def test_paused_owner_is_replaced_and_cannot_complete(store: Store, name: str) -> None:
     with start_python("-c", OWNER, store.url, name, "at-least-once", "") as owner:
-        assert owner.stdout.readline() == "claimed\n"
-        assert try_claim(store.url, name, guarantee="at-least-once") == Claim(NOON, 2)
+        token = int(owner.stdout.readline())
+        assert try_claim(store.url, name, guarantee="at-least-once").token > token
         owner.send_signal(signal.SIGCONT)
         assert owner.wait() == 7
 
@@ -156,7 +156,7 @@ def read_tokens(store: Store, table: str) -> list[int]:
 @with_postgresql
 def test_exactly_once_rolls_back_superseded_owner(store: Store, name: str, table: str) -> None:
     with start_python("-c", OWNER, store.url, name, "exactly-once", table) as owner:
-        assert owner.stdout.readline() == "claimed\n"
+        assert owner.stdout.readline() == "1\n"
         with Once(store.url, name, per="1h", at=NOON, guarantee="exactly-once") as claim:
             claim.connection.execute(f"INSERT INTO {table} VALUES (%s)", [claim.token])
         owner.send_signal(signal.SIGCONT)
@@ -202,15 +202,22 @@ def test_claim_survives_server_crash(store: Store, name: str) -> None:
     assert try_claim(store.url, name) is None
 
 
-def test_claim_is_recovered_after_lost_reply(file_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    swap = FileRecord.swap
+@pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
+def test_job_starts_only_after_an_acknowledged_write(
+    file_url: str, monkeypatch: pytest.MonkeyPatch, guarantee: str
+) -> None:
+    swap, writes = FileRecord.swap, []
 
-    async def swap_without_reply(*arguments: object) -> bool:
-        await swap(*arguments)
-        raise UnavailableError("the reply was lost")
+    async def lose_first_replies(*arguments: object) -> bool:
+        writes.append(await swap(*arguments))
+        if len(writes) < 3:
+            raise UnavailableError("the reply was lost")
+        return writes[-1]
 
-    monkeypatch.setattr(FileRecord, "swap", swap_without_reply)
-    assert [try_claim(file_url, "a") for _ in range(2)] == [Claim(NOON, 1), None]
+    monkeypatch.setattr(FileRecord, "swap", lose_first_replies)
+    with Once(file_url, "a", per="1h", at=NOON, guarantee=guarantee, ttl="1h") as claim:
+        assert (claim, writes) == (Claim(NOON, 1), [True] * 3)
+    assert try_claim(file_url, "a") is None
 
 
 def test_unreachable_store_raises_without_running_job() -> None:
@@ -249,3 +256,54 @@ def test_coroutine_that_is_not_awaited_does_not_complete_the_slot(file_url: str)
     with pytest.raises(TypeError):
         job()
     assert try_claim(file_url, "a", guarantee="at-least-once") == Claim(NOON, 2)
+
+
+def test_each_set_of_arguments_has_its_own_claim(store: Store, name: str) -> None:
+    @Once(store.url, name, per="1h", at=NOON, by_arguments=True)
+    def send(customer: object, copies: int = 1, **options: object) -> bool:
+        return True
+
+    assert all([send("a"), send("b"), send(1), send("1"), send("a", 2), send({1, 2}, x=1, y=NOON)])
+    assert not any([send("a"), send(customer="b"), send("a", copies=1), send({2, 1}, y=NOON, x=1)])
+
+
+def test_by_arguments_selects_parameters_and_rejects_unstable_values(file_url: str) -> None:
+    def send(task: object, customer: str) -> str:
+        return customer
+
+    job = Once(file_url, "a", per="1h", at=NOON, by_arguments=["customer"])(send)
+    assert [job(object(), customer) for customer in "aba"] == ["a", "b", None]
+    with pytest.raises(TypeError, match="by_arguments"):
+        Once(file_url, "a", per="1h", by_arguments=True)(send)(object(), "a")
+    with pytest.raises(TypeError, match="'client'"):
+        Once(file_url, "a", per="1h", by_arguments=["client"])(send)
+    with pytest.raises(TypeError, match="no arguments"), Once(file_url, "a", per="1h", by_arguments=True):
+        pytest.fail("claimed")
+
+
+@pytest.mark.parametrize(("by_arguments", "warnings"), [(None, 1), (False, 0)])
+def test_claim_shared_by_different_arguments_warns_once(
+    file_url: str, caplog: pytest.LogCaptureFixture, by_arguments: bool | None, warnings: int
+) -> None:
+    job = Once(file_url, "a", per="1h", at=NOON, by_arguments=by_arguments)(lambda customer: customer)
+    assert [job(customer) for customer in "aabc"] == ["a", None, None, None]
+    assert caplog.text.count("by_arguments=True") == warnings
+
+
+@pytest.mark.parametrize("guarantee", ["at-most-once", "at-least-once"])
+def test_run_is_skipped_while_another_slot_is_running(store: Store, name: str, guarantee: str) -> None:
+    skips = []
+    options = {"guarantee": guarantee, "skip_if_running": True, "on_skip": skips.append, "ttl": "1h"}
+    with pytest.raises(KeyError), Once(store.url, name, per="1h", at=NOON, **options):  # noqa: PT012
+        assert try_claim(store.url, name, NOON + HOUR, **options) is None
+        raise KeyError
+    assert try_claim(store.url, name, NOON + HOUR, **options) is not None
+    assert try_claim(store.url, name, NOON + HOUR, **options) is None
+    assert skips == [Skip(name, NOON + HOUR, "running"), Skip(name, NOON + HOUR, "claimed")]
+    assert try_claim(store.url, name, NOON + 2 * HOUR, **options) is not None
+
+
+def test_crashed_run_stops_blocking_and_is_not_retried() -> None:
+    claims = JobClaims().claim(0, "crashed", now=0, ttl=10, final=True, exclusive=True).set_expiry(0, 1, 20)
+    statuses = [claims.get_status(slot, "other", now, exclusive=True) for now in (19, 20) for slot in (0, 1)]
+    assert statuses == [SlotStatus.COMPLETED, SlotStatus.BLOCKED, SlotStatus.COMPLETED, SlotStatus.FREE]

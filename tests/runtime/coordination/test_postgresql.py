@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from pathlib import Path
 
 import psycopg
@@ -10,9 +11,10 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from oneleader.runtime.coordination.addresses import ClientSettings, CoordinationUrlError, service_at
-from oneleader.runtime.coordination.postgresql import CREATE_TABLE, PostgresLock
-from oneleader.runtime.coordination.postgresql_session import Session
+from oneleader.runtime.coordination.postgresql import PostgresLock
+from oneleader.runtime.coordination.postgresql_session import Database
 from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.sharing import wait_for_event
 from oneleader.runtime.coordination.urls import parse_lock_url, redact
 from oneleader.runtime.transport.tls import TlsFiles
 from tests.runtime.coordination.worlds import closing, granted
@@ -105,9 +107,9 @@ async def test_holder_gets_higher_token_after_its_lease_expired(postgresql_serve
 async def test_only_direct_connections_listen(
     postgresql_server: PostgresServer, pgbouncer_server: PgBouncerServer
 ) -> None:
-    for server, listens in ((postgresql_server, True), (pgbouncer_server, False)):
-        session = Session(server.url, CREATE_TABLE)
-        try:
-            assert await session.listen("channel") is listens
-        finally:
-            session.disconnect()
+    direct, pooled = (Database(server.url) for server in (postgresql_server, pgbouncer_server))
+    with contextlib.closing(direct), contextlib.closing(pooled), pooled.subscriptions.subscribe("channel") as polled:
+        assert not await wait_for_event(polled, 0.5)
+        with direct.subscriptions.subscribe("channel") as woken:
+            await woken.wait()
+            assert (direct.subscriptions.confirmed, pooled.subscriptions.confirmed) == ({"channel"}, set())

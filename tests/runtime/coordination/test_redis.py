@@ -23,7 +23,7 @@ from tests.runtime.transport.certificates import authority
 
 LEASE = 2.0
 RIGHTS = ["~orders", "&orders", "+eval", "+time", "+hmget", "+hset", "+publish", "+subscribe", "+info", "+config|get"]
-"""What the documentation says that a user needs."""
+"""What release 0.2.0 documented that a user needs, which must remain enough."""
 
 
 class ForgetfulServer(RedisServer):
@@ -70,7 +70,7 @@ async def test_restart_without_persistence_waits_one_lease(tmp_path: Path, caplo
             third = await granted_in_time(one, LEASE)
             assert time.monotonic() - began >= LEASE
             assert third.token > second.token
-    assert caplog.text.count("may lose the lock when it restarts") == 2, "each client says it once"
+    assert caplog.text.count("CONFIG SET appendonly yes") == 1, "a process says it once"
 
 
 async def test_tokens_increase_after_data_loss(own_redis: Server) -> None:

@@ -1,0 +1,66 @@
+"""Match each exit of a shared context manager to the block that it ends."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+import threading
+from dataclasses import dataclass
+from types import FrameType
+from typing import Generic, TypeVar
+
+ValueT = TypeVar("ValueT")
+
+
+@dataclass(eq=False)
+class _OpenBlock(Generic[ValueT]):
+    value: ValueT
+    caller: object
+    frame: FrameType
+    """The frame of the `with` statement. That of a generator can continue in another thread or task."""
+
+
+class OpenBlocks(Generic[ValueT]):
+    """The open blocks of a context manager that several threads or tasks may share.
+
+    Call `add` and `pop` directly from the context manager's methods. If `are_exclusive` is true, every block but the
+    newest has lost what it held, so ending the oldest one is always safe.
+    """
+
+    def __init__(self, *, are_exclusive: bool = False) -> None:
+        self._are_exclusive = are_exclusive
+        self._blocks: list[_OpenBlock[ValueT]] = []
+
+    def require_not_entered(self, description: str) -> None:
+        """Raise `RuntimeError` if the calling thread or task is in a block, where it would wait for itself."""
+        if _identify_caller() in [block.caller for block in self._blocks.copy()]:
+            raise RuntimeError(f"{description} is not reentrant, and this thread or task has already entered it")
+
+    def add(self, value: ValueT) -> None:
+        self._blocks.append(_OpenBlock(value, _identify_caller(), sys._getframe(2)))
+
+    def pop(self) -> ValueT:
+        """Remove the block of the calling `with` statement, or else that of the calling thread or task.
+
+        Some frameworks enter and exit in different threads. Raise `RuntimeError` if the block cannot be identified.
+        """
+        frame, caller, blocks = sys._getframe(2), _identify_caller(), self._blocks.copy()
+        matches = [block for block in reversed(blocks) if block.frame is frame]
+        matches = matches or [block for block in blocks if block.caller == caller]
+        if not matches and len(blocks) > 1 and not self._are_exclusive:
+            raise RuntimeError(
+                "several blocks are open, and this thread or task entered none of them; use a `with` statement, or a "
+                "separate object for each block"
+            )
+        block = (matches or blocks)[0]
+        self._blocks.remove(block)
+        return block.value
+
+
+def _identify_caller() -> object:
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:
+        task = None
+    return os.getpid(), task or threading.current_thread()

@@ -1,0 +1,172 @@
+"""The transaction of an `exactly-once` job, which commits only together with the completion of its slot.
+
+It has the isolation level and the settings of an ordinary connection, and begins with the job's first statement.
+
+Under READ COMMITTED, the transaction itself completes the slot. At a higher level it cannot, because renewals have
+changed the job's row since its snapshot, and neither can it if the job has switched to another role or schema. The
+claim is then bound to the transaction's ID before the commit, so that its outcome decides that of the slot.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import os
+from collections.abc import AsyncIterator, Iterator
+from typing import Any, NoReturn
+
+from oneleader.locks.background import keep_forever
+from oneleader.locks.claim_client import ClaimClient, ClaimLostError
+from oneleader.locks.claims import JobClaims
+from oneleader.locks.postgresql_claims import UPDATE, PostgresRecord
+from oneleader.runtime.coordination.postgresql_connection import Row
+from oneleader.runtime.coordination.postgresql_session import COMMIT_DURABLY, convert_to_milliseconds
+from oneleader.runtime.coordination.records import Snapshot
+
+# isort: split
+import psycopg  # after `postgresql_connection`, which explains how to install it
+from psycopg.rows import tuple_row
+
+FIND_TABLE = "SELECT to_regclass('oneleader_jobs')::oid"
+BEGIN = "SHOW transaction_isolation"
+"""A statement that makes psycopg begin the transaction, and takes no snapshot."""
+# Without the timeout, a client that pauses just before its commit would block the job forever.
+PREPARE_COMMIT = f"""
+SELECT txid_current(), coalesce(
+    current_setting('transaction_isolation') = 'read committed' AND current_setting('transaction_read_only') = 'off'
+    AND to_regclass('oneleader_jobs') = %(table)s::oid AND has_table_privilege(%(table)s::oid, 'UPDATE')
+    AND has_table_privilege(%(table)s::oid, 'SELECT'), false
+), set_config('idle_in_transaction_session_timeout', %(milliseconds)s, true), {COMMIT_DURABLY}"""
+LOCK_ROW = "SELECT convert_to(claims, 'UTF8') FROM oneleader_jobs WHERE name = %(name)s FOR UPDATE"
+
+_connections: set[psycopg.BaseConnection[Any]] = set()
+
+
+def _refuse(*_: object, **__: object) -> NoReturn:
+    raise psycopg.ProgrammingError("Once ends the transaction of an exactly-once job; to roll it back, raise an error")
+
+
+class _JobConnection(psycopg.Connection[Any]):
+    """A connection on which the job can neither end the transaction nor work outside it."""
+
+    commit = rollback = set_autocommit = tpc_begin = _refuse
+
+    @contextlib.contextmanager
+    def transaction(self, *args: Any, **kwargs: Any) -> Iterator[psycopg.Transaction]:
+        self.execute(BEGIN)  # so that the block is a savepoint
+        with super().transaction(*args, **kwargs) as transaction:
+            yield transaction
+
+
+class _AsyncJobConnection(psycopg.AsyncConnection[Any]):
+    commit = rollback = set_autocommit = tpc_begin = _refuse
+
+    @contextlib.asynccontextmanager
+    async def transaction(self, *args: Any, **kwargs: Any) -> AsyncIterator[psycopg.AsyncTransaction]:
+        await self.execute(BEGIN)
+        async with super().transaction(*args, **kwargs) as transaction:
+            yield transaction
+
+
+@contextlib.contextmanager
+def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg.Connection[Any]]:
+    """Yield a connection whose transaction commits only together with the completion of the slot.
+
+    Raises:
+        ClaimLostError: The claim has been superseded. The transaction was rolled back.
+    """
+    base, completion = psycopg.Connection, _Completion(client, token)
+    connection = _JobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
+    _connections.add(connection)
+    try:
+        cursor = psycopg.Cursor(connection, row_factory=tuple_row)
+        table = cursor.execute(FIND_TABLE).fetchone()
+        base.set_autocommit(connection, False)
+        with completion.reject_rollback():
+            yield connection
+        if not client.is_forked:
+            ((transaction, may_update, *_),) = cursor.execute(PREPARE_COMMIT, completion.prepare(table)).fetchall()
+            if may_update and completion.name.isascii():
+                row = cursor.execute(LOCK_ROW, {"name": completion.name}).fetchone()
+                cursor.execute(UPDATE, completion.complete(row))
+            else:
+                client.submit(lambda: client.bind_to_transaction(transaction)).get()
+            base.commit(connection)
+            client.committed = True
+    finally:
+        if not client.is_forked:
+            with contextlib.closing(connection), contextlib.suppress(psycopg.Error):
+                _connections.discard(connection)
+                base.rollback(connection)
+
+
+@contextlib.asynccontextmanager
+async def complete_in_async_transaction(client: ClaimClient, token: int) -> AsyncIterator[psycopg.AsyncConnection[Any]]:
+    """Do the same as `complete_in_transaction`, for asyncio."""
+    base, completion = psycopg.AsyncConnection, _Completion(client, token)
+    connection = await _AsyncJobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
+    _connections.add(connection)
+    try:
+        cursor = psycopg.AsyncCursor(connection, row_factory=tuple_row)
+        table = await (await cursor.execute(FIND_TABLE)).fetchone()
+        await base.set_autocommit(connection, False)
+        with completion.reject_rollback():
+            yield connection
+        if not client.is_forked:
+            await cursor.execute(PREPARE_COMMIT, completion.prepare(table))
+            ((transaction, may_update, *_),) = await cursor.fetchall()
+            if may_update and completion.name.isascii():
+                await cursor.execute(LOCK_ROW, {"name": completion.name})
+                await cursor.execute(UPDATE, completion.complete(await cursor.fetchone()))
+            else:
+                await client.submit(lambda: client.bind_to_transaction(transaction)).get_async()
+            await base.commit(connection)
+            client.committed = True
+    finally:
+        if not client.is_forked:
+            _connections.discard(connection)
+            try:
+                with contextlib.suppress(psycopg.Error):
+                    await base.rollback(connection)
+            finally:
+                await connection.close()
+
+
+class _Completion:
+    """The parts of completing a slot that involve no I/O."""
+
+    def __init__(self, client: ClaimClient, token: int) -> None:
+        assert isinstance(client.record, PostgresRecord)
+        self._request, self._token = client.request, token
+        self.name = client.record.session.name
+        """The name of the job's row. The job's client encoding is sure to represent only ASCII."""
+        parameters = {"connect_timeout": max(2, math.ceil(client.request.timeout)), **client.record.session.parameters}
+        self.conninfo = psycopg.conninfo.make_conninfo("", **parameters)
+
+    @contextlib.contextmanager
+    def reject_rollback(self) -> Iterator[None]:
+        try:
+            yield
+        except psycopg.Rollback as error:  # an enclosing transaction block of the application would swallow it
+            raise RuntimeError(f"the transaction of {self._request} was rolled back") from error
+
+    def prepare(self, table: Row | None) -> dict[str, object]:
+        return {"table": table and table[0], "milliseconds": str(convert_to_milliseconds(self._request.ttl))}
+
+    def complete(self, row: Row | None) -> dict[str, str]:
+        stored = "" if row is None else row[0].decode()
+        completed = Snapshot(stored, 0.0).decode(JobClaims).complete(self._request.slot, self._token)
+        if completed is None:
+            raise ClaimLostError(f"lost the claim of {self._request}, so its transaction was rolled back")
+        return {"name": self.name, "old": stored, "new": completed.encode()}
+
+
+def _disconnect_child() -> None:
+    """Cut a forked child off from its parent's transactions, which it could otherwise end or keep open."""
+    while _connections:
+        keep_forever(connection := _connections.pop())
+        with contextlib.suppress(psycopg.Error), open(os.devnull, "rb") as nothing:  # noqa: PTH123
+            os.dup2(nothing.fileno(), connection.fileno(), inheritable=False)
+
+
+os.register_at_fork(after_in_child=_disconnect_child)

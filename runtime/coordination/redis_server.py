@@ -1,0 +1,189 @@
+"""Connect to a Redis or Valkey server, check that it is safe to use, and run Lua scripts on it."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import logging
+import ssl
+from collections.abc import Callable, Hashable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from oneleader.runtime.coordination.redis_wire import Connection, RedisReplyError, Reply, connect
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
+from oneleader.runtime.coordination.sharing import Handle, Pool, Subscriptions
+from oneleader.runtime.coordination.url_dialects import SENTINEL_AND_CLUSTER
+from oneleader.runtime.transport.addresses import Address
+
+log = logging.getLogger("oneleader")
+
+MICROSECONDS_PER_SECOND = 1_000_000
+DURABLE_SETTINGS = {"appendonly": "yes", "appendfsync": "always", "no-appendfsync-on-rewrite": "no"}
+EVICTS = (
+    "this Redis server can evict the lock's key when memory is low; set `maxmemory-policy` to `noeviction` "
+    "or a `volatile-*` policy"
+)
+FORGETS = (
+    "Redis at %s may lose locks and claims when it restarts. No lock is then granted for one lease duration, and a "
+    "job may run again. To avoid this, run `CONFIG SET appendonly yes`, `CONFIG SET appendfsync always`, "
+    "`CONFIG SET no-appendfsync-on-rewrite no` and `CONFIG REWRITE`, and let the client run `CONFIG GET`. Do not just "
+    "restart Redis with `appendonly yes`, because it would discard its snapshot"
+)
+PERMANENT_ERRORS = ("WRONGPASS", "NOAUTH", "NOPERM", "WRONGTYPE", "DENIED", "ERR")
+"""The codes of the error replies that waiting does not cure, except for `TEMPORARY_ERRORS`."""
+TEMPORARY_ERRORS = ("max number of clients", "OOM", "READONLY", "MISCONF", "NOREPLICAS", "Script killed", "imeout")
+"""Before Redis 7, a script reports all errors with the code ERR."""
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    """A database of a server, and how to log in. `user` returns a name, empty for the default user, and a password."""
+
+    server: Address | Path
+    tls: ssl.SSLContext | None = None
+    user: Callable[[], tuple[str, str]] | None = field(default=None, compare=False)
+    database: int = 0
+    login: Hashable = field(default=None, repr=False)
+    """Identifies `user`. Endpoints that are equal may share connections."""
+
+
+@dataclass(frozen=True)
+class _Inspected:
+    connection: Connection
+    started_at: int
+    """The time, in microseconds on the server's clock, before which it may have lost data. 0 if it is durable."""
+
+    def close(self) -> None:
+        self.connection.close()
+
+
+class Server:
+    """The connections to one endpoint. Methods raise `UnavailableError` on failure."""
+
+    def __init__(self, endpoint: Endpoint) -> None:
+        self.subscriptions = Subscriptions(self._listen)
+        self._endpoint = endpoint
+        self._pool: Pool[_Inspected] = Pool()
+
+    @classmethod
+    def share(cls, endpoint: Endpoint) -> Handle[Server]:
+        return Handle(endpoint, lambda: cls(endpoint))
+
+    async def evaluate(self, script: str, key: str, *arguments: str | int) -> Reply:
+        """Run an idempotent script. Its first argument is the time before which the server may have lost data."""
+        try:
+            return await self._pool.run(
+                self._connect_and_inspect,
+                lambda link: link.connection.ask("EVAL", script, 1, key, link.started_at, *arguments),
+            )
+        except RedisReplyError as error:
+            raise _classify(error) from None
+
+    def close(self) -> None:
+        self.subscriptions.close()
+        self._pool.close()
+
+    async def _connect(self) -> Connection:
+        endpoint = self._endpoint
+        connection = await connect(endpoint.server, endpoint.tls)
+        try:
+            if endpoint.user is not None:
+                await _log_in(connection, *endpoint.user())
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+    async def _connect_and_inspect(self) -> _Inspected:
+        """Connect, and check the server's eviction and persistence settings."""
+        server, connection = self._endpoint.server, await self._connect()
+        try:
+            info = dict(line.partition(":")[::2] for line in str(await connection.ask("INFO")).splitlines())
+            if "sentinel" in (info.get("redis_mode"), info.get("server_mode")):
+                raise RejectedError(f"{server}: {SENTINEL_AND_CLUSTER}")
+            if info.get("maxmemory", "0") != "0" and info.get("maxmemory_policy", "").startswith("allkeys"):
+                raise RejectedError(f"{server}: {EVICTS}")
+            if self._endpoint.database:
+                await connection.ask("SELECT", self._endpoint.database)
+            if await _is_durable(connection):
+                return _Inspected(connection, 0)
+            _warn_once_about_persistence(server)
+            return _Inspected(connection, await _estimate_start_time(connection, info))
+        except BaseException:
+            connection.close()
+            raise
+
+    async def _listen(self, subscriptions: Subscriptions) -> None:
+        connection = await self._connect()
+
+        async def send_changes() -> None:
+            requested: set[str] = set()
+            while True:
+                for channel in subscriptions.channels.keys() - requested:
+                    connection.send("SUBSCRIBE", channel)
+                for channel in requested - subscriptions.channels.keys():
+                    connection.send("UNSUBSCRIBE", channel)
+                requested = set(subscriptions.channels)
+                subscriptions.changed.clear()
+                await subscriptions.changed.wait()
+
+        sender = asyncio.create_task(send_changes())
+        try:
+            while True:
+                try:
+                    reply = await connection.receive()
+                except RedisReplyError:  # the user may not use one of the channels, whose waiters then poll
+                    continue
+                match reply:
+                    case ["subscribe", str(channel), _]:
+                        subscriptions.confirm(channel)
+                    case ["unsubscribe", str(channel), _]:
+                        subscriptions.confirmed.discard(channel)
+                    case ["message", str(channel), _]:
+                        subscriptions.wake(channel)
+        finally:
+            sender.cancel()
+            connection.close()
+
+
+def _classify(error: RedisReplyError) -> UnavailableError:
+    if error.code in ("MOVED", "ASK"):
+        return RejectedError(SENTINEL_AND_CLUSTER)
+    if error.code in PERMANENT_ERRORS and not any(text in str(error) for text in TEMPORARY_ERRORS):
+        return RejectedError(str(error))
+    return error
+
+
+async def _log_in(connection: Connection, name: str, password: str) -> None:
+    try:
+        await connection.ask("AUTH", *([name] if name else []), password)
+    except RedisReplyError as problem:
+        if "unknown command" in str(problem):  # this reply quotes the password
+            raise RejectedError("Redis: the server has no AUTH command; remove the password") from None
+        raise
+
+
+async def _is_durable(connection: Connection) -> bool:
+    """Return whether the server syncs every write before it replies. Return False if it does not reveal that."""
+    try:
+        settings = await connection.ask("CONFIG", "GET", "*append*")
+    except RedisReplyError:
+        return False
+    words = settings if isinstance(settings, list) else []
+    return dict(zip(words[::2], words[1::2], strict=True)).items() >= DURABLE_SETTINGS.items()
+
+
+async def _estimate_start_time(connection: Connection, info: dict[str, str]) -> int:
+    """Return an upper bound on the server's start time, in microseconds on its own clock."""
+    match await connection.ask("TIME"):
+        case [str(seconds), str(rest)]:
+            uptime = max(0, int(info.get("uptime_in_seconds", 0)) - 1)  # the first second may be partial
+            return (int(seconds) - uptime) * MICROSECONDS_PER_SECOND + int(rest)
+        case other:
+            raise UnavailableError(f"unexpected reply to TIME from Redis: {other}")
+
+
+@functools.cache
+def _warn_once_about_persistence(server: Address | Path) -> None:
+    log.warning(FORGETS, server)

@@ -1,0 +1,152 @@
+"""`Lock` and `Once` on a Redis or Valkey server that the application also uses."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+import redis
+
+from bench.servers import RedisServer, Server
+from oneleader import Lock, LockLostError, Once, RejectedError
+from oneleader.runtime.coordination.addresses import service_at
+from tests.runtime.coordination.servers import started
+from tests.runtime.coordination.worlds import answered, closing, granted_in_time
+from tests.runtime.transport.certificates import authority
+from tests.support.commands import run_cli
+
+NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
+
+
+@pytest.fixture(params=[pytest.param(name, marks=pytest.mark.external(name)) for name in ("redis", "valkey")])
+def server(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    class ServerWithSocket(RedisServer):
+        def command(self) -> list[str]:
+            return [f"{request.param}-server", *super().command()[1:], "--unixsocket", str(self.folder / "socket")]
+
+    yield from started(ServerWithSocket, tmp_path_factory.mktemp("r"))
+
+
+@pytest.fixture
+def client(server: Server) -> Iterator[redis.Redis]:
+    with redis.Redis("127.0.0.1", server.port, decode_responses=True) as client:
+        yield client
+
+
+def forget_everything(server: Server) -> None:
+    server.kill()
+    server.keeps = ()
+    server.start()
+
+
+def test_keys_of_the_application_are_not_changed(server: Server, client: redis.Redis) -> None:
+    client.hset("profile", "name", "Ada")
+    client.hset("session", "token", 5)
+    client.hset("loan", mapping={"holder": "Ada", "token": 5, "until": 2020})
+    client.set("text", "x")
+    client.rpush("list", "x")
+    client.set("oneleader:job:report", '{"mine": 1}')
+    before = {key: client.dump(key) for key in client.scan_iter()}
+    url = f"redis://{server.hosts}"
+    for guard in (*(Lock(url, key) for key in before), Once(url, "report", per="1h")):
+        with pytest.raises(RejectedError, match="prefix"), guard:
+            pytest.fail("used a key of the application")
+    with Lock(f"{url}?prefix=app:", "profile"), Once(f"{url}?prefix=app:", "report", per="1h"):
+        assert set(client.keys()) - before.keys() == {"app:profile", "app:oneleader:job:report"}
+    assert {key: client.dump(key) for key in before} == before
+
+
+def test_every_form_of_the_url_reaches_the_same_lock(server: Server) -> None:
+    with Lock(f"redis://{server.hosts}/3", "a"):
+        for url in (
+            f"valkey://default@{server.hosts}/3?socket_timeout=5&health_check_interval=30",
+            f"unix://{server.folder}/socket?db=3",
+            f"redis+socket://{server.folder}/socket?virtual_host=3",
+        ):
+            with pytest.raises(TimeoutError, match="another client"), Lock(url, "a", timeout=0):
+                pytest.fail("two holders")
+
+
+def test_job_tokens_rise_after_a_loss_of_data(server: Server, client: redis.Redis) -> None:
+    job = Once(f"redis://{server.hosts}", "a", per="1h", at=NOON)(lambda claim: claim.token)
+    first = job()
+    client.flushall()
+    assert job() > first
+
+
+@pytest.mark.parametrize(
+    ("setting", "suffix", "message"),
+    [
+        (("requirepass", "right"), "", "NOAUTH"),
+        (("maxmemory-policy", "allkeys-lru", "maxmemory", "1gb"), "", "evict"),
+        (("timeout", "0"), "/99", "out of range"),
+        (("requirepass", "right"), "?password=wrong", "WRONGPASS"),
+    ],
+)
+def test_permanent_error_exits_with_status_2(
+    server: Server, client: redis.Redis, setting: tuple[str, ...], suffix: str, message: str
+) -> None:
+    client.config_set(*setting)
+    for flags in ((), ("--once-per", "1h")):
+        ended = run_cli("run", f"redis://{server.hosts}{suffix}", *flags, "--", "true")
+        assert ended.returncode == 2 and message in ended.stderr
+
+
+def test_outage_is_retried(server: Server, client: redis.Redis) -> None:
+    client.config_set("maxmemory", "1")
+    with pytest.raises(TimeoutError), Lock(f"redis://{server.hosts}", "a", timeout=0.5):
+        pytest.fail("acquired without memory")
+
+
+def test_forgotten_holder_keeps_others_out_until_its_block_ends(server: Server) -> None:
+    url = f"redis://{server.hosts}"
+    with contextlib.suppress(LockLostError), Lock(url, "a", ttl="1h") as lease:
+        (server.folder / "appendonlydir").rename(server.folder / "lost")
+        forget_everything(server)
+        assert not lease.wait(600)
+        with pytest.raises(TimeoutError), Lock(url, "a", ttl=1, timeout=3.5):
+            pytest.fail("overlapped with the holder")
+    with Lock(url, "a", ttl=1) as successor:
+        assert successor.token > lease.token
+
+
+def test_waiter_waits_for_the_ttl_of_a_holder_that_is_cut_off(server: Server) -> None:
+    async def scenario() -> None:
+        holder, waiter = (service_at(f"redis://{server.hosts}", "test", 5, None, lock="a") for _ in range(2))
+        async with closing(holder, waiter):
+            asked_at = time.monotonic()
+            await granted_in_time(holder, 4)
+            assert await answered(lambda: waiter.acquire(0.5)) is None
+            forget_everything(server)
+            await granted_in_time(waiter, 0.5)
+            assert time.monotonic() - asked_at >= 4
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.external("redis")
+def test_tls_options_of_redis_py(tmp_path: Path) -> None:
+    files = authority(tmp_path, "authority").sign("redis", "localhost")
+
+    class TlsServer(RedisServer):
+        def command(self) -> list[str]:
+            own = ("--tls-cert-file", str(files.certificate), "--tls-key-file", str(files.key))
+            return [*super().command(), "--tls-port", str(self.other_port), *own, "--tls-ca-cert-file", files.authority]
+
+    login, trust = f"ssl_certfile={files.certificate}&ssl_keyfile={files.key}", f"ssl_ca_certs={files.authority}"
+    with contextlib.contextmanager(started)(TlsServer, tmp_path) as server:
+        for host, query, is_accepted in (
+            ("localhost", f"ssl_cert_reqs=CERT_REQUIRED&{trust}", True),
+            ("localhost", "ssl_cert_reqs=required", False),
+            ("127.0.0.1", trust, False),
+            ("127.0.0.1", f"{trust}&ssl_check_hostname=false", True),
+            ("127.0.0.1", "ssl_cert_reqs=none", True),
+        ):
+            outcome = contextlib.nullcontext() if is_accepted else pytest.raises(RejectedError, match="certificate")
+            with outcome, Lock(f"rediss://{host}:{server.other_port}/0?{login}&{query}", "a") as lease:
+                assert lease.held()
