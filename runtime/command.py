@@ -5,23 +5,16 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import os
 import signal
-import sys
 from collections.abc import Callable
-from dataclasses import dataclass
-from pathlib import Path
 
-from oneleader.runtime import exec_with_parent
 from oneleader.runtime.node import Node
+from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS, Ending, ProcessTree
+from oneleader.runtime.process_tree import Command as Command
 from oneleader.runtime.watchdog import enforce_exit_deadline
 
 log = logging.getLogger("oneleader")
 
-FORWARDED_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
-"""The signals that are forwarded to the command while it runs."""
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
-"""The signals that stop the node while the command is not running."""
 START_DELAY_FACTOR = 1.25
 """A new leader waits this multiple of the grace period before it starts the command.
 
@@ -63,30 +56,25 @@ async def run_while_leading(node: Node, command: Command, reload: Callable[[], N
     return finished.result()
 
 
-@dataclass(frozen=True)
-class Command:
-    """A command line. When leadership is lost, the command has `grace` seconds to exit before it is killed."""
-
-    line: tuple[str, ...]
-    grace: float
-
-
 class CommandSupervisor:
     """The supervisor of a command. Use it only from the node's event loop."""
 
     def __init__(self, node: Node, command: Command) -> None:
         self._node = node
         self._command = command
-        self._child: asyncio.subprocess.Process | None = None
+        self._tree: ProcessTree | None = None
+        self._is_stopping = False
         self._stop_status: int | None = None
         self._woken = asyncio.Event()
         node.on_change(lambda _: self._woken.set())
 
     def forward_signal(self, by: signal.Signals) -> None:
         """Forward a signal to the command. If it is not running, a stopping signal ends `run_until_exit`."""
-        if self._child is not None:
-            self._signal_group(self._child, by)
-        elif by in STOP_SIGNALS:
+        if self._tree is not None:
+            self._tree.forward(by)
+            if by in STOP_SIGNALS and self._is_stopping:  # the command would otherwise start again
+                self.stop(by)
+        elif by in STOP_SIGNALS and by not in self._command.ignored_signals:
             log.info("%s is stopping on %s", self._node.settings.me, by.name)
             self.stop(by)
 
@@ -138,39 +126,41 @@ class CommandSupervisor:
         return False
 
     async def _run(self, token: int) -> int | None:
-        """Run the command once. Return its exit status, or None if it was stopped because leadership was lost."""
+        """Run the command once, and return when none of its descendants is left.
+
+        Return its exit status, or None if it was stopped because leadership was lost.
+        """
         me, name = self._node.settings.me, self._command.line[0]
-        environment = {**os.environ, "ONELEADER_TOKEN": str(token), "ONELEADER_NODE": str(me)}
-        launcher = sys.executable, "-IS", str(Path(exec_with_parent.__file__)), str(os.getpid())
-        child = await asyncio.create_subprocess_exec(
-            *launcher, *self._command.line, env=environment, start_new_session=True
-        )
-        log.info("%s started %s with token %d", me, name, token)
-        self._child = child
-        exited = asyncio.ensure_future(child.wait())
-        exited.add_done_callback(lambda _: self._woken.set())
+        self._tree = tree = ProcessTree(self._command, {"ONELEADER_TOKEN": str(token), "ONELEADER_NODE": str(me)})
         try:
             with enforce_exit_deadline(
                 max(MIN_WATCHDOG_SECONDS, self._command.grace),
                 lambda: self._node.leads_with(token),
-                lambda _: self._signal_group(child, signal.SIGKILL),
+                lambda _: tree.kill(),
             ):
-                while not exited.done() and self._node.token() == token:
-                    await self._wait_for_change()
-                if not exited.done():
+                log.info("%s started %s with token %d", me, name, token)
+                if (ending := await self._wait_for_end(tree, lambda: self._node.token() == token)) is None:
+                    self._is_stopping = True
+                    tree.stop()
                     log.warning("%s lost leadership and is stopping %s", me, name)
-                    self._signal_group(child, signal.SIGTERM)
-                    await asyncio.wait((exited,), timeout=self._command.grace)
-                    return None
-            status = exited.result()
-            log.info("%s exited with status %d", name, status)
-            return status if status >= 0 else 128 - status
+                    ending = await self._wait_for_end(tree, lambda: True)
+            if ending is None or ending.was_stopped:
+                return None
+            log.info("%s exited with status %d", name, ending.returncode)
+            return ending.status
         finally:
-            self._child = None
-            self._signal_group(child, signal.SIGKILL)  # also kills any processes it left behind
-            await exited
+            self._tree, self._is_stopping = None, False
+            with contextlib.closing(tree):
+                tree.kill()
+                await self._wait_for_end(tree, lambda: True)
 
-    def _signal_group(self, child: asyncio.subprocess.Process, number: signal.Signals) -> None:
-        """Send a signal to the command's whole process group."""
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(child.pid, number)
+    async def _wait_for_end(self, tree: ProcessTree, may_wait: Callable[[], bool]) -> Ending | None:
+        """Wait until no process of `tree` is left. Return None as soon as `may_wait` is false."""
+        loop = asyncio.get_running_loop()
+        loop.add_reader(tree, self._woken.set)
+        try:
+            while (ending := tree.poll()) is None and may_wait():
+                await self._wait_for_change()
+            return ending
+        finally:
+            loop.remove_reader(tree)

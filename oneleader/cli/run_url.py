@@ -18,11 +18,14 @@ from oneleader.cli.options.nodes import RunOptions
 from oneleader.locks.claim_client import ClaimLostError, ClockSkewError
 from oneleader.locks.command import run_once, run_with_lock
 from oneleader.locks.durations import convert_to_seconds
-from oneleader.locks.jobs import Guarantee, Once
+from oneleader.locks.jobs import Once
 from oneleader.locks.lock import DEFAULT_TTL_SECONDS, MIN_TTL_SECONDS, Lock
+from oneleader.locks.schedules import parse_schedule
 from oneleader.runtime.config_check import BAD_CONFIG, FAILED
-from oneleader.runtime.coordination.service import UnavailableError
+from oneleader.runtime.coordination.service import RejectedError, UnavailableError
+from oneleader.runtime.guardian import CANNOT_EXECUTE
 from oneleader.runtime.main import NO_COMMAND
+from oneleader.runtime.process_tree import Command
 
 GRACE_FRACTION = 0.2
 """The longest grace period as a fraction of the lease, which the client gives up when 0.3 of it is left."""
@@ -31,32 +34,50 @@ GRACE_FRACTION = 0.2
 def run_url(request: RunOptions) -> NoReturn:
     """Run the command, and exit with its status."""
     _reject_unused_options(request)
-    url, name = request.config, _choose_name(request)
+    name = _choose_name(request)
     level = logging.DEBUG if request.verbose else logging.INFO if request.once_per is None else logging.WARNING
     logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
     logging.getLogger("httpx").setLevel(logging.WARNING)  # or every request to a lock service is logged
     try:
         ttl = convert_to_seconds(DEFAULT_TTL_SECONDS if request.ttl is None else request.ttl, "--ttl", MIN_TTL_SECONDS)
         grace = GRACE_FRACTION * ttl if request.grace is None else convert_to_seconds(request.grace, "--grace", 0)
-        guard: Lock | Once
-        if request.once_per is None:
-            guard = Lock(url, name, ttl=ttl, insecure=request.insecure)
-        else:
-            period = convert_to_seconds(request.once_per, "--once-per", 0.001)
-            guarantee: Guarantee = "at-least-once" if request.at_least_once else "at-most-once"
-            guard = Once(url, name, per=period, guarantee=guarantee, ttl=ttl, insecure=request.insecure)
+        guard = _create_guard(request, name, ttl)
     except (ValueError, ModuleNotFoundError) as error:
         _fail(str(error).replace("set [tls], or insecure = true", "use TLS, or pass --insecure"))
-    if round(grace - GRACE_FRACTION * ttl, 6) > 0:
+    if request.once_per is None and round(grace - GRACE_FRACTION * ttl, 6) > 0:
         _fail(f"--grace: the command could outlive the lease; pass --ttl {grace / GRACE_FRACTION:g}s or more")
-    if shutil.which(request.command[0]) is None:
-        _fail(f"{request.command[0]}: command not found", NO_COMMAND)
-    if isinstance(guard, Lock):
-        raise Exit(run_with_lock(guard, request.command, grace))
+    _require_program(request.command[0])
+    command = Command(request.command, grace)
     try:
-        raise Exit(run_once(guard, request.command))
+        raise Exit(run_with_lock(guard, command) if isinstance(guard, Lock) else run_once(guard, command))
+    except RejectedError as error:
+        _fail(str(error))
     except (UnavailableError, ClockSkewError, ClaimLostError) as error:
         _fail(str(error), FAILED)
+
+
+def _create_guard(request: RunOptions, name: str, ttl: float) -> Lock | Once:
+    if request.once_per is None:
+        return Lock(request.config, name, ttl=ttl, insecure=request.insecure)
+    parse_schedule(request.once_per, None, ("--once-per", ""))  # so that errors name the flag
+    return Once(
+        request.config,
+        name,
+        per=request.once_per,
+        guarantee="at-least-once" if request.at_least_once else "at-most-once",
+        ttl=ttl,
+        insecure=request.insecure,
+    )
+
+
+def _require_program(program: str) -> None:
+    if shutil.which(program) is not None:
+        return
+    if "=" in program:  # the rest of an unquoted URL in libpq's form, which may be the password
+        _fail("the command starts with `key=value`; quote the URL, or use `env` to set a variable", NO_COMMAND)
+    if "/" in program and Path(program).exists():
+        _fail(f"{program}: not an executable file", CANNOT_EXECUTE)
+    _fail(f"{program}: command not found", NO_COMMAND)
 
 
 def _fail(message: str, status: int = BAD_CONFIG) -> NoReturn:
@@ -73,8 +94,6 @@ def _reject_unused_options(request: RunOptions) -> None:
             _fail(f"{flag} applies only to a configuration file, not to a URL")
     if request.once_per is None and request.at_least_once:
         _fail("--at-least-once needs --once-per")
-    if request.once_per is not None and request.grace is not None:
-        _fail("--grace cannot be combined with --once-per, which never stops the command")
 
 
 def _choose_name(request: RunOptions) -> str:
@@ -82,7 +101,7 @@ def _choose_name(request: RunOptions) -> str:
     if request.name is not None:
         return request.name
     if in_url := re.search(r"[?&]lock=([^&#]*)", request.config):
-        is_libpq = request.config.startswith("postgres")
+        is_libpq = "postgres" in request.config.partition("://")[0]
         return unquote(in_url[1] if is_libpq else in_url[1].replace("+", " "))
     program = "-".join(re.findall("[a-z0-9]+", Path(request.command[0]).name.lower())) or "command"
     digest = hashlib.sha256(b"\0".join(map(os.fsencode, request.command))).hexdigest()
