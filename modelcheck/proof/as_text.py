@@ -8,6 +8,8 @@ from functools import partial
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS, describe_claim, describe_unmet
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
@@ -53,6 +55,7 @@ def describe_proof(
     yield from format_section(
         "Recovery", _list_recovery(recovered, lambda name: format_property_list(proof.original, [name]))
     )
+    yield from format_section("At run time", _list_guarantees(proof.guarantees))
     yield from format_section("Assumptions", _list_assumptions(proof, wrong))
     yield from format_section("Timers", describe_timers(proof.original))
     yield from format_section("Not covered", _list_gaps(proof, wrong))
@@ -111,6 +114,13 @@ def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[st
     return [*describe_recovery(proved, label), meaning] if proved else []
 
 
+def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
+    for result in results:
+        if not result.unmet:
+            yield f"{describe_claim(result.guarantee, result.largest)}, if:"
+            yield from (f"  - {assumption}" for assumption in ASSUMPTIONS[result.guarantee])
+
+
 def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     faults, clocks = proof.faults, proof.setting(None).protocol.clocks
     if wrong is not None and wrong.is_real and wrong.trace is not None:  # its property may be stated with fewer faults
@@ -131,6 +141,7 @@ def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     if wrong is not None and wrong.is_real:
         yield "all other properties, because the command stops at the first violation"
         return
+    yield from describe_unmet(proof.original, proof.guarantees)
     names = proof.not_decided
     provable = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
     if unproved := [name for name in names if name in provable]:
@@ -263,12 +274,25 @@ def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
     open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
     proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
     unknown = _join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
+    exclusive = _summarize_exclusivity(proof.guarantees)
     if proof.proved:
         general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
         recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
         safety = _summarize_safety(proof, _join_sizes(general) or proved)
-        return f"{name}: proved {safety}" + (f"; {recovery}" if recovery else "")
-    return f"{name}: unknown" + (f" for {unknown} (proved for {proved})" if proved else "")
+        return (
+            f"{name}: proved {safety}"
+            + (f", and {exclusive}" if exclusive else "")
+            + (f"; {recovery}" if recovery else "")
+        )
+    partly = f" for {unknown} (proved for {proved})" if proved else ""
+    return f"{name}: unknown{partly}" + (f"; proved {exclusive}" if exclusive else "")
+
+
+def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
+    for result in results:
+        if result.guarantee is Guarantee.EXCLUSIVE and not result.unmet:
+            return "at most one leader at a time" + (f" for up to {result.largest} nodes" if result.largest else "")
+    return ""
 
 
 def _summarize_safety(proof: Proof, sizes: str) -> str:
@@ -302,6 +326,7 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
         result.recovery, lambda name: name if spec is None else format_property_list(spec, [name])
     )
     yield from format_section("Recovery", map(sanitize_line, recovery))
+    yield from format_section("At run time", _list_guarantees(result.guarantees))
     timing = (line for claim in result.claims for line in claim.time)
     yield from format_section("Assumptions", [result.assumptions, *timing])
     yield from format_section("Not claimed", _list_unclaimed(result))

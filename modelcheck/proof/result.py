@@ -9,6 +9,7 @@ from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import (
     ClauseDeclaration,
 )
+from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import (
     Assumptions,
@@ -52,6 +53,14 @@ class Proof:
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""
     recovery: tuple[RecoveryProof, ...] = ()
+    guarantees: tuple[GuaranteeResult, ...] = ()
+    """The guarantees that the runtime could add to the spec. They do not depend on the invariant."""
+
+    @property
+    def is_certifiable(self) -> bool:
+        """Whether a size or a guarantee is proved."""
+        is_any_size_proved = any(size.proved for part in self.parts for size in part.sizes)
+        return is_any_size_proved or any(not result.unmet for result in self.guarantees)
 
     @property
     def parts(self) -> tuple[Proof, ...]:

@@ -12,6 +12,8 @@ import msgspec
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
 from oneleader.modelcheck.proof.certificate.write import without_to_json
+from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.render.json_parts import (
@@ -97,6 +99,31 @@ class RecoveryPart(Part):
     size: Annotated[str, with_description("The number of nodes, or `any` for every number from 2 upward.")]
 
 
+class GuaranteePart(Part):
+    """A guarantee that the runtime adds to a spec."""
+
+    name: Annotated[str, one_of(*(guarantee.value for guarantee in Guarantee))]
+    proved: bool
+    largest_size: Annotated[
+        Count | None, with_description("The most nodes that the proof covers; null for any number.")
+    ]
+    unmet: Annotated[str | None, with_description("The first obligation that was not proved; null if there is none.")]
+    assumptions: list[str]
+
+
+def _build_guarantee_parts(results: Sequence[GuaranteeResult]) -> list[GuaranteePart]:
+    return [
+        GuaranteePart(
+            result.guarantee.value,
+            not result.unmet,
+            result.largest,
+            result.unmet or None,
+            list(ASSUMPTIONS[result.guarantee]),
+        )
+        for result in results
+    ]
+
+
 class ProofFile(Part):
     """The output of `oneleader prove --json`. Bad input or a missing solver prints only an error message."""
 
@@ -130,6 +157,7 @@ class ProofFile(Part):
         with_description("Unproved clauses that exclude the counterexample to induction and have been model-checked."),
     ]
     recovery: list[RecoveryPart]
+    guarantees: list[GuaranteePart]
     not_decided: NotDecided
     stated_without: Annotated[
         list[StatedWithout],
@@ -176,6 +204,7 @@ def proof_to_json(
             invariant=_list_clause_texts(proof),
             suggested_clauses=list(suggested),
             recovery=[RecoveryPart(recovery.goal, format_size(recovery.size)) for recovery in proof.recovery],
+            guarantees=_build_guarantee_parts(proof.guarantees),
             not_decided=[name for name in proof.not_decided if name != refuted],
             stated_without=[
                 StatedWithout(
@@ -259,6 +288,7 @@ class RecheckFile(Part):
         list[ClaimedPart], with_description("The claims, grouped by the faults that they assume not to occur.")
     ]
     recovery: Annotated[list[RecoveryPart], with_description("The recovery goals that the certificate claims.")]
+    guarantees: Annotated[list[GuaranteePart], with_description("The guarantees that the certificate claims.")]
     left_open: Annotated[
         list[str],
         with_description("The properties that the certificate does not claim, as text, each with the sizes concerned."),
@@ -315,6 +345,7 @@ def recheck_to_json(result: CertificateVerdict, about: Protocol | None, seconds:
                 for claim in result.claims
             ],
             recovery=[RecoveryPart(goal, format_size(size)) for goal, size in result.recovery],
+            guarantees=_build_guarantee_parts(result.guarantees),
             left_open=list(result.left_open),
             not_decided=list(result.not_decided),
             assumptions=result.assumptions,

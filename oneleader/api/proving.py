@@ -24,6 +24,7 @@ from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.modelcheck.proof.prove import (
     ProofOptions,
     append_user_clauses,
@@ -107,7 +108,7 @@ class ProofResult(Result):
             InputError: No size was proved, or the directory holds other files.
             OSError: The files cannot be written.
         """
-        if self.answer == VIOLATED or not any(size.proved for part in self.proof.parts for size in part.sizes):
+        if self.answer == VIOLATED or not self.proof.is_certifiable:
             raise InputError("no size was proved, so there is no certificate to write")
         reject_foreign_directory(Path(directory))
         save_certificate(self.proof, Path(directory), __version__, progress, CertificateOptions(clauses=keep_cnf))
@@ -142,6 +143,8 @@ def prove(
     progress: Progress = ignore,
 ) -> ProofResult:
     """Find an inductive invariant, and prove the safety properties with no bound on terms, steps or messages.
+
+    The result also says whether a generated node has one leader at a time, and rejoins safely after a lost disk.
 
     Args:
         protocol: The spec, from `load` or `parse`.
@@ -178,6 +181,8 @@ def prove(
     explored: list[Verdict] = []
     try:
         proof, wrong = _prove_or_refute(protocol, extended, wanted, explored, progress, use_stored=use_stored)
+        if wrong is None or not wrong.is_real:
+            proof = replace(proof, guarantees=prove_guarantees(protocol))
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None

@@ -130,7 +130,7 @@ def _write_outputs(result: ProofResult, request: ProveOptions, progress: Progres
             print(f"  no invariant was found, so {request.invariant} was not written", file=sys.stderr)
     if request.out is None:
         return
-    if not any(size.proved for part in result.proof.parts for size in part.sizes):
+    if not result.proof.is_certifiable:
         stale_note = " (it still contains an older one)" if request.out.exists() else ""
         print(f"  nothing was proved, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
         return

@@ -112,9 +112,9 @@ def verify_claims(
     `whole` is the spec with the invariant. `spec`, if given, is the spec that the certificate must be about.
     """
     manifest = claimed.manifest
-    if not any(claimed.sizes):
+    if not any(claimed.sizes) and not manifest.guarantees:
         yield "the certificate has no obligations"
-    if not any(group.told.proved for group in claimed.groups):
+    if not any(group.told.proved for group in claimed.groups) and not manifest.guarantees:
         yield "the certificate claims no proof for any size"
     if list_unclaimed_properties(original, claimed) != manifest.left_open:
         yield "the manifest's list of unproved properties is incorrect"

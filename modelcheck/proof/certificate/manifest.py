@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.certificate import legacy_v2
 from oneleader.modelcheck.proof.certificate.write import FORMAT, MANIFEST, VERSION, group_directory
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import (
     ANY,
@@ -26,6 +27,9 @@ from oneleader.modelcheck.proof.statements import format_fault_kinds
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
+
+FIELDS_ADDED = {"recovery": 3, "guarantees": 4}
+"""The first version of the format that allows each field."""
 
 
 class InvalidCertificateError(Exception):
@@ -98,6 +102,11 @@ class _ClaimGroup(_Part, frozen=True):
     time: tuple[OneLine, ...] = ()
 
 
+class ClaimedGuarantee(_Part, frozen=True):
+    name: Guarantee
+    largest_size: Natural | None
+
+
 class Manifest(_Part, frozen=True):
     format: str
     version: int
@@ -116,6 +125,7 @@ class Manifest(_Part, frozen=True):
     stated_without: tuple[_ClaimGroup, ...] = ()
     left_open: tuple[OneLine, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
+    guarantees: tuple[ClaimedGuarantee, ...] = ()
 
     @property
     def is_legacy(self) -> bool:
@@ -183,12 +193,15 @@ def read_manifest(folder: Path) -> CertificateContents:
         raise InvalidCertificateError(f"{path} is not valid JSON: {problem}") from None
     except (msgspec.ValidationError, ValueError) as problem:
         raise InvalidCertificateError(f"{path} has a missing or invalid field: {problem}") from None
-    if manifest.format != FORMAT or manifest.version not in (legacy_v2.VERSION, VERSION):
-        raise InvalidCertificateError(f"{path} is not in the format {FORMAT}, version {legacy_v2.VERSION} or {VERSION}")
-    if manifest.recovery and manifest.version == legacy_v2.VERSION:
-        raise InvalidCertificateError(
-            f"{path} has the field `recovery`, which version {manifest.version} does not allow"
-        )
+    if manifest.format != FORMAT or not legacy_v2.VERSION <= manifest.version <= VERSION:
+        raise InvalidCertificateError(f"{path} is not in the format {FORMAT}, version {legacy_v2.VERSION} to {VERSION}")
+    for field, first_version in FIELDS_ADDED.items():
+        if getattr(manifest, field) and manifest.version < first_version:
+            raise InvalidCertificateError(
+                f"{path} has the field `{field}`, which version {manifest.version} does not allow"
+            )
+    if len({claimed.name for claimed in manifest.guarantees}) < len(manifest.guarantees):
+        raise InvalidCertificateError(f"{path} lists a guarantee twice")
     parts: tuple[Manifest | _ClaimGroup, ...] = (manifest, *manifest.stated_without)
     for part in parts:
         names = [size.size for size in part.sizes]

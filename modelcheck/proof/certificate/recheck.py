@@ -25,10 +25,12 @@ from oneleader.modelcheck.proof.certificate.consistency import (
     verify_report,
     verify_size_descriptions,
 )
+from oneleader.modelcheck.proof.certificate.guarantees import check_guarantees
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, read_manifest
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
 from oneleader.modelcheck.proof.certificate.write import RECOVERY, replace_directory_atomically, without_to_json
+from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
 from oneleader.modelcheck.proof.statements import extract_claim_names
@@ -84,6 +86,8 @@ class CertificateVerdict:
     """Whether the stored obligations and refutations are identical to the rebuilt ones."""
     recovery: tuple[tuple[str, int | None], ...]
     """The recovery goals that the certificate claims, each with a size."""
+    guarantees: tuple[GuaranteeResult, ...]
+    """The guarantees of the runtime that the certificate claims."""
     spec: Protocol | None = field(compare=False, repr=False)
     """The spec in the certificate, or None if it could not be loaded."""
 
@@ -147,6 +151,13 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         if has_recovery and is_about(specs.original, spec):
             checked.append(check_recovery(folder, claimed, specs.whole, solving))
             notify(checked[-1])
+        for result in (
+            check_guarantees(folder, claimed.manifest, specs.original, solving)
+            if is_about(specs.original, spec)
+            else ()
+        ):
+            checked.append(result)
+            notify(result)
     wrong += [problem for result in checked for problem in result.wrong]
     if specs.whole is not None:
         wrong += verify_size_descriptions(claimed, specs.whole)
@@ -160,6 +171,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     }
     return CertificateVerdict(
         recovery=recovery,
+        guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
         spec=specs.original,
         protocol=claimed.manifest.protocol,
         spec_sha256=claimed.manifest.spec_sha256,

@@ -215,6 +215,25 @@ def _hash_file(path: Path) -> str:
         return ""
 
 
+def check_scripts(name: str, scripts: Sequence[ObligationFile], solving: Cvc5Options) -> SizeCheckResult:
+    """Give rebuilt obligations that belong to no size to cvc5. `name` is their directory."""
+    began = time.monotonic()
+    answers = _solve(scripts, solving)
+    if solving.proofs is not None:
+        # These goals are named by sentences, which make poor file names.
+        numbered = [replace(script, goals=tuple(map(str, range(1, len(script.goals) + 1)))) for script in scripts]
+        _write_proofs(solving.proofs / name, numbered, answers)
+    return SizeCheckResult(
+        description=name,
+        wrong=tuple(_describe_false_goals(name, scripts, answers)),
+        open=tuple(_describe_undecided_goals(name, scripts, answers)),
+        obligations=len(scripts),
+        confirmed=sum(all(answer == UNSAT for answer, _ in results) for results in answers),
+        goals=sum(len(script.goals) for script in scripts),
+        solver_seconds=time.monotonic() - began,
+    )
+
+
 def _solve(obligations: Sequence[ObligationFile], solving: Cvc5Options) -> list[Answers]:
     """Give the obligations to cvc5."""
     ask = _solve_without_proofs if solving.proofs is None else cvc5_proofs

@@ -8,6 +8,7 @@
 - `3/NAME.GOAL.drup`: a DRUP refutation for one of its goals, if the goal has a propositional encoding.
 - `any/NAME.smt2`: an obligation for any number of processes.
 - `recovery/3/`: the obligations of the recovery proofs, whose schedules are in the manifest.
+- `guarantees/NAME/`: the obligations of a guarantee of the runtime, on its model and on the spec.
 - `without-pause/`: the same layout for the properties that assume that there are no pauses.
 """
 
@@ -31,6 +32,8 @@ from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS, describe_claim
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER, describe_recovery
 from oneleader.modelcheck.proof.recovery.extend import instantiate
@@ -45,9 +48,10 @@ from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
-VERSION = 3
+VERSION = 4
 MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
+GUARANTEES = "guarantees/"
 
 
 @dataclass(frozen=True)
@@ -212,6 +216,10 @@ def _write_files(
         **({"left_open": list(missing)} if missing else {}),
         **({"recovery": [asdict(recovery_proof) for recovery_proof in proof.recovery]} if proof.recovery else {}),
     }
+    for result in (result for result in proof.guarantees if not result.unmet):
+        manifest.setdefault("guarantees", []).append({"name": result.guarantee.value, "largest_size": result.largest})
+        for script in build_guarantee_obligations(proof.original, result.guarantee):
+            files[f"{GUARANTEES}{result.guarantee.value}/{script.name}.smt2"] = script.text.encode()
     for recovery_proof in proof.recovery:
         for name, text in write_queries(*instantiate(proof, recovery_proof.size), recovery_proof):
             files[f"{RECOVERY}{format_size(recovery_proof.size)}/{name}.smt2"] = text.encode()
@@ -332,8 +340,9 @@ def render_report(manifest: dict[str, Any]) -> str:
     missing = manifest.get("left_open", [])
     some = "some properties " if missing else ""
     named = "; ".join(dict.fromkeys(size for part in (manifest, *beside) for size in _list_proved_sizes(part)))
+    named = named or "no cluster size"
     lines = [
-        f"# {manifest['protocol']}: {some}proved for {named}",
+        f"# {manifest['protocol']}: {some}proved for {named}" if proved or beside else f"# {manifest['protocol']}",
         "",
         f"- Spec: SHA-256 {manifest['spec_sha256']}",
         f"- Network: {network}. Faults: {faults or 'none'}. There is no bound on numbers, steps or messages.",
@@ -355,6 +364,17 @@ def render_report(manifest: dict[str, Any]) -> str:
     if recovery := manifest.get("recovery"):
         claims = describe_recovery([(recovery_proof["goal"], recovery_proof["size"]) for recovery_proof in recovery])
         lines += ["## Recovery", "", *(f"- {claim}" for claim in claims), "", f"In each case, {DISCLAIMER}.", ""]
+    for claimed in manifest.get("guarantees", ()):
+        guarantee = Guarantee(claimed["name"])
+        claim = f"In a generated node, {describe_claim(guarantee, claimed['largest_size'])}. This assumes that:"
+        lines += [
+            f"## Guarantee: {guarantee.value}",
+            "",
+            claim,
+            "",
+            *(f"- {line}" for line in ASSUMPTIONS[guarantee]),
+            "",
+        ]
     scope = "It covers no other liveness property." if recovery else "It covers safety only, not liveness."
     lines += [
         "To verify this certificate with a second solver, run `oneleader recheck` on this directory.",

@@ -11,17 +11,17 @@ from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeRes
 from oneleader.spec.protocol import Protocol
 
 CLAIMS = {
-    Guarantee.EXCLUSIVE: "at most one leader acts at a time, and never with a lower token than an earlier one",
-    Guarantee.REJOIN: "a node that loses its disk can rejoin, and no term gets a second leader",
+    Guarantee.EXCLUSIVE: "at most one leader acts at a time, and tokens never fall",
+    Guarantee.REJOIN: "rejoining after a lost disk keeps one leader per term",
 }
 ASSUMPTIONS = {
     Guarantee.EXCLUSIVE: (
         "every node runs with `exclusive`, and its clock stays within `clock-drift`",
-        "a leadership block ends within `cleanup` of losing its lease, which a paused process may not",
+        "a leader stops within `cleanup` of its lease's end (a paused process may not)",
     ),
     Guarantee.REJOIN: (
-        "a node without its state file reaches a peer that remembers it within one second of starting",
-        "the peers that a restored node reaches remember a later write than its backup has",
+        "a node without its state file reaches a peer that remembers it within a second",
+        "the peers that a restored node reaches remember a write that its backup lacks",
         "at most one process runs under each name at a time",
     ),
 }

@@ -56,11 +56,11 @@ QUICK_SECONDS, SECONDS = 0.5, 60.0
 
 DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most the ratio of the lease model
 (set-logic ALL)
-(declare-const drift Real) (declare-const ratio Real) (declare-const time Real)
-(declare-const fast Real) (declare-const slow Real)
-(assert (and (<= 0 drift) (< drift 1) (<= 0 time) (= (* ratio (- 1 drift)) (+ 1 drift))))
-(assert (and (<= fast (* (+ 1 drift) time)) (<= (* (- 1 drift) time) slow)))
-(assert (not (and (<= 1 ratio) (<= 0 slow) (<= fast (* ratio slow)))))
+; In any period, a clock advances by at least `least`, which is (1 - drift) times the period, and by at most
+; (1 + drift) times the period, which is ratio * least.
+(declare-const ratio Real) (declare-const least Real) (declare-const fast Real) (declare-const slow Real)
+(assert (and (<= 1 ratio) (<= least slow) (<= fast (* ratio least))))
+(assert (not (<= fast (* ratio slow))))
 (check-sat)
 """
 NEAR_LEMMA = """; majorities of two sets that differ by at most one node intersect

@@ -27,8 +27,11 @@ class ProveOptions:
 
     The command infers an inductive invariant, so the proof has no bound on terms, steps or messages. It then tries to
     prove recovery: from every reachable state, a quorum can elect a leader, and the goal of each `recovers` property
-    can be reached. Exit status: 0 safety is proved, 1 a property of any kind is violated with one of the requested
-    sizes, 2 bad input, 3 unknown. A recovery goal that is neither proved nor violated does not affect it.
+    can be reached. It also proves that generated nodes have at most one leader at a time, and rejoin safely after a
+    lost disk, if the spec qualifies.
+
+    Exit status: 0 safety is proved, 1 a property of any kind is violated with one of the requested sizes, 2 bad
+    input, 3 unknown. Other claims that are neither proved nor violated do not affect it.
 
     Examples:
       oneleader prove raft --out certificate

@@ -136,6 +136,7 @@ def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
     """Yield the trusted computing base of each kind of result."""
     results = {
         "proved": any(result.sizes for result in evidence.believed),
+        "guaranteed": bool(evidence.guarantees),
         "checked": any(True for _ in evidence.explorations),
         "violated": any(result.trace is not None for result in evidence.refuted),
     }

@@ -21,6 +21,7 @@ from oneleader.tools.report.claims import build_claims, list_exclusions
 from oneleader.tools.report.clauses import ClauseJustification
 from oneleader.tools.report.collect import CertificateArchive, ReportInputs, build_trace_section
 from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.guarantees import list_lease_terms, list_runtime_assumptions
 from oneleader.tools.report.model import (
     FORMAT,
     Attachment,
@@ -67,7 +68,8 @@ def report_of(inputs: ReportInputs, wanted: frozenset[str], impossible: Mapping[
         claims=build_claims(evidence, version),
         not_claimed=list_exclusions(evidence),
         properties=list_property_results(evidence),
-        assumptions=list_assumptions(protocol),
+        assumptions=(*list_assumptions(protocol), *list_runtime_assumptions(evidence)),
+        lease_terms=tuple(list_lease_terms(evidence)),
         rests_on=tuple(describe_trusted_base(evidence)),
         checks=tuple(map(build_check_section, evidence.verdicts)),
         proofs=() if inputs.certified is None else tuple(_build_proofs(inputs, inputs.certified)),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader import __version__
@@ -12,6 +13,7 @@ from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, r
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
@@ -40,7 +42,7 @@ def name_certificate(protocol: Protocol) -> str:
 def build_certificate(
     protocol: Protocol, notify: ProgressCallback, refutations: bool = False
 ) -> CertificateArchive | None:
-    """Run the prover and return the certificate, or None if no size is proved.
+    """Run the prover and return the certificate, or None if nothing is proved.
 
     Raises:
         MissingSolverError: The solver is not available.
@@ -55,7 +57,8 @@ def build_certificate(
         proof = add_recovery(proof, options, report_progress)
     except UnprovableError:
         return None
-    if not any(size.proved for part in proof.parts for size in part.sizes):
+    proof = replace(proof, guarantees=prove_guarantees(protocol))
+    if not proof.is_certifiable:
         return None
     with tempfile.TemporaryDirectory() as temp_dir:
         folder = Path(temp_dir) / name_certificate(protocol)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER
 from oneleader.modelcheck.search.verdict import Exploration, Result
@@ -21,6 +22,7 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
 from oneleader.spec.protocol import IN_EVERY_STATE, LIVENESS_KINDS, FaultKind, PropertyKind, Protocol
 from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProperties, RefutedProperty
+from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
 from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
 from oneleader.tools.report.phrases import (
     describe_bounded_sizes,
@@ -49,18 +51,21 @@ STANDARD_VIOLATIONS = (
 def build_claims(evidence: Evidence, version: str) -> tuple[Claim, ...]:
     """Return the claims, with violations first. The first claim is the one to quote."""
     spec = evidence.protocol.source.sha256[:HASH_DIGITS]
-    claims = [
-        *(Claim(standing=ClaimStatus.REFUTED, text=text) for text in _describe_violations(evidence)),
-        *(Claim(standing=ClaimStatus.PROVED, text=text) for text in _describe_proofs(evidence)),
-    ]
-    if not any(claim.standing is ClaimStatus.PROVED for claim in claims):
-        claims += [Claim(standing=ClaimStatus.CHECKED, text=text) for text in _describe_checks(evidence)]
-    claims += [Claim(standing=ClaimStatus.PROVED, text=text) for text in _describe_fault_tolerance(evidence)]
-    if not claims:
-        claims = [Claim(standing=ClaimStatus.UNKNOWN, text=_describe_unknown(evidence))]
+    violations, proofs = list(_describe_violations(evidence)), list(_describe_proofs(evidence))
+    checks = [] if proofs else list(_describe_checks(evidence))
+    recovery, exclusivity = list(_describe_fault_tolerance(evidence)), list(claim_exclusivity(evidence))
+    # The first claim is the report's verdict, so one about the runtime leads only if the spec itself is proved.
+    groups = (
+        (ClaimStatus.REFUTED, violations),
+        (ClaimStatus.PROVED, proofs and exclusivity + proofs),
+        (ClaimStatus.CHECKED, checks),
+        (ClaimStatus.UNKNOWN, [] if violations or proofs or checks or recovery else [_describe_unknown(evidence)]),
+        (ClaimStatus.PROVED, [*(() if proofs else exclusivity), *recovery, *claim_rejoining(evidence)]),
+    )
     return tuple(
-        Claim(standing=claim.standing, text=state("claim.stamped", claim=claim.text, version=version, spec=spec))
-        for claim in claims
+        Claim(standing=standing, text=state("claim.stamped", claim=text, version=version, spec=spec))
+        for standing, texts in groups
+        for text in texts
     )
 
 
@@ -215,10 +220,10 @@ def list_exclusions(evidence: Evidence) -> tuple[Statement, ...]:
     return (
         *_disclaim_proofs(evidence),
         *_disclaim_sizes(evidence),
-        *_disclaim_exclusivity(evidence.protocol),
+        *_disclaim_exclusivity(evidence),
         *_disclaim_liveness(evidence),
-        *_disclaim_faults(evidence.protocol),
-        state("not_claimed.implementation"),
+        *_disclaim_faults(evidence),
+        state("not_claimed.runtime" if evidence.guarantees else "not_claimed.implementation"),
     )
 
 
@@ -245,12 +250,13 @@ def _is_unbounded(proof: ProvedProperties) -> bool:
     return any(None in sizes for sizes in proof.sizes)
 
 
-def _disclaim_exclusivity(protocol: Protocol) -> Iterator[Statement]:
-    leader = protocol.leader
-    if leader is None:
-        return
-    # A timed spec, such as one with leases, may have a property that rules out overlapping leaders.
-    yield state("not_claimed.exclusivity_timed" if protocol.timed else "not_claimed.exclusivity", kind=leader.kind)
+def _disclaim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
+    protocol = evidence.protocol
+    if evidence.has_guarantee(Guarantee.EXCLUSIVE):
+        yield state("not_claimed.pause")
+    elif protocol.leader is not None:
+        kind = "not_claimed.exclusivity_timed" if protocol.timed else "not_claimed.exclusivity"
+        yield state(kind, kind=protocol.leader.kind)
 
 
 def _disclaim_liveness(evidence: Evidence) -> Iterator[Statement]:
@@ -274,8 +280,9 @@ def _has_property(exploration: Exploration, name: str) -> bool:
     return any(result.name == name for result in exploration.properties)
 
 
-def _disclaim_faults(protocol: Protocol) -> Iterator[Statement]:
+def _disclaim_faults(evidence: Evidence) -> Iterator[Statement]:
     """Yield the disclaimers about real-world faults that the spec does not model."""
+    protocol, rejoins = evidence.protocol, evidence.has_guarantee(Guarantee.REJOIN)
     network, kinds = protocol.network, {fault.kind for fault in protocol.faults if fault.up_to != 0}
     growing = network.is_growing_set
     modelled = {
@@ -283,12 +290,14 @@ def _disclaim_faults(protocol: Protocol) -> Iterator[Statement]:
         "duplication": network.duplication,
         "reordering": network.reordering,
         "crash": bool(kinds & {FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS}),
-        "disk_loss": FaultKind.DISK_LOSS in kinds,
+        "disk_loss": FaultKind.DISK_LOSS in kinds or rejoins,
         "pause": not protocol.timed or FaultKind.PAUSE in kinds,
         "drift": not protocol.timed or FaultKind.DRIFT in kinds,
         "byzantine": False,
     }
     yield state("not_claimed.faults", faults=tuple(state(f"unmodelled.{key}") for key in modelled if not modelled[key]))
+    if rejoins:
+        yield state("not_claimed.rejoin")
     yield state("not_claimed.membership")
     if limited := tuple(str(fault) for fault in protocol.faults if fault.up_to):
         yield state("not_claimed.more_faults", faults=limited)

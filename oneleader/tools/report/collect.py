@@ -80,7 +80,8 @@ def collect_inputs(
     first, others = protocol.checks[:1], protocol.checks[1:]
     verdicts = list(_run_checks(protocol, first, threads, notify, measured))
     certified = None if _has_safety_violation(verdicts) else certify(protocol, notify)
-    if all_checks or (certified is None and not _has_safety_violation(verdicts)):
+    is_proved = certified is not None and any(group.told.proved for group in certified.claimed.groups)
+    if all_checks or (not is_proved and not _has_safety_violation(verdicts)):
         # Without a proof, the checks are the only evidence, so all of them run.
         verdicts += _run_checks(protocol, others, threads, notify, measured)
     needed = {}
@@ -96,6 +97,7 @@ def collect_inputs(
         further=tuple(iter_violations(sections)),
         failed=list_simulation_failures(sections),
         recovery=() if certified is None else certified.claimed.manifest.recovery,
+        guarantees=() if certified is None else tuple(entry.name for entry in certified.claimed.manifest.guarantees),
     )
     measured += () if certified is None else certified.measured
     return ReportInputs(evidence, certified, sections, needed, (*measured, *list_durations(sections)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
@@ -87,6 +88,7 @@ class Evidence:
         left_open: Descriptions of what the certificate does not prove.
         further: Violations that were found outside the checks.
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
+        guarantees: The guarantees of the runtime that the certificate proves.
     """
 
     protocol: Protocol
@@ -96,6 +98,10 @@ class Evidence:
     further: tuple[RefutedProperty, ...] = ()
     failed: tuple[str, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
+    guarantees: tuple[Guarantee, ...] = ()
+
+    def has_guarantee(self, guarantee: Guarantee) -> bool:
+        return guarantee in self.guarantees and not self.contradicted and not self.failed
 
     def list_recovery_sizes(self, goal: str) -> list[int | None]:
         """Return the sizes for which a recovery goal is proved. None stands for every size from two upward."""

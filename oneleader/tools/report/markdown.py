@@ -38,7 +38,10 @@ def _render_lines(report: Report, measured: Sequence[StepDuration]) -> Iterator[
         yield f"> **{_label_result(claim.standing.value)}** — {escape_sentence(claim.text)}"
         yield ">"
     yield ""
-    yield from (f"- **{escape_text(term.about)}**: {escape_sentence(term.text)}" for term in report.definitions)
+    yield from (
+        f"- **{escape_text(term.about)}**: {escape_sentence(term.text)}"
+        for term in (*report.lease_terms, *report.definitions)
+    )
     yield ""
     for group, properties in group_properties(report.properties).items():
         yield f"**{load_wording().label('group', group)}**"

@@ -233,7 +233,8 @@ class Report(Part, frozen=True, kw_only=True):
     """All content of a report.
 
     `tools` lists the tools that affect the content, with their versions. `asked` names the requested optional sections.
-    `again` holds the commands that reproduce each part. `definitions` explain the terms that the claims use.
+    `again` holds the commands that reproduce each part. `definitions` explain the terms that the claims use, and
+    `lease_terms` give the bounds under which one leader acts at a time.
     """
 
     format: Literal[1, 2, 3] = 1
@@ -252,6 +253,7 @@ class Report(Part, frozen=True, kw_only=True):
     left_out: tuple[OmittedSection, ...]
     again: tuple[Fact, ...]
     definitions: tuple[Fact, ...] = ()
+    lease_terms: tuple[Fact, ...] = ()
     node: Text = ""
     compared: ComparisonSection | None = None
     mistakes: tuple[Mutant, ...] = ()

@@ -191,7 +191,7 @@ def _extract_claims(report: Report) -> dict[str, Any]:
     exact = ("spec", "asked", "claims", "not_claimed", "definitions", "properties", "assumptions", "rests_on")
     compared = report.compared
     claims = {
-        **{name: getattr(report, name) for name in (*exact, "left_out", "again", "certificate")},
+        **{name: getattr(report, name) for name in (*exact, "left_out", "lease_terms", "again", "certificate")},
         "node": SOLVER_VERSION.sub(r"\1", msgspec.json.encode(report.node).decode()),
         "runs": len(report.runs),
         "compared": compared and [compared.columns, [row.figures for row in compared.rows[:EXACT_COMPARISON_ROWS]]],

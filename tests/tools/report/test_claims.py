@@ -8,12 +8,16 @@ from itertools import product
 import pytest
 
 from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.search.verdict import Result
+from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
+from oneleader.spec.typecheck import load
 from oneleader.tools.report import claims, phrases
 from oneleader.tools.report.evidence import Evidence
+from oneleader.tools.report.guarantees import list_lease_terms
 from oneleader.tools.report.model import ClaimStatus
 from oneleader.tools.report.wording import load_wording
 from tests.tools.report.made import HOLDS, LEADS, LEASE, RAFT, RING, explored, proved, verdict, without
@@ -171,3 +175,29 @@ def test_subsumed_searches_are_not_listed() -> None:
     assert [model.sizes for model in models] == [(3,), (3,), (4,), (5,)]
     assert describe_bounded_sizes(RAFT, searches) == "3 nodes within term <= 3; 4 and 5 nodes within term <= 2"
     assert describe_bounded_sizes(RAFT, (searches[0], searches[0])) == "3 nodes within term <= 2"
+
+
+def list_kinds(evidence: Evidence) -> list[str]:
+    return [claim.text.values["claim"].kind for claim in claims.build_claims(evidence, "1")]
+
+
+def test_guarantees_are_claimed_instead_of_disclaimed() -> None:
+    evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    assert list_kinds(evidence) == ["claim.exclusive", "claim.proved", "claim.rejoin_exclusive"]
+    exclusions = {statement.kind: statement.values for statement in claims.list_exclusions(evidence)}
+    assert "not_claimed.pause" in exclusions
+    assert "not_claimed.exclusivity" not in exclusions
+    assert [fault.kind for fault in exclusions["not_claimed.faults"]["faults"]] == ["unmodelled.byzantine"]
+    assert len(list_exclusions(evidence)) == len(exclusions)
+    assert "at most 1% and a leader stops within 100 ms" in first(evidence)[1]
+
+
+def test_guarantee_is_not_the_verdict_on_an_unproved_spec() -> None:
+    evidence = Evidence(RAFT, guarantees=(Guarantee.EXCLUSIVE,))
+    assert list_kinds(evidence) == ["claim.unknown_election", "claim.exclusive"]
+
+
+def test_expected_failover_follows_from_the_default_timers() -> None:
+    production, _ = load(list_builtin_specs()["production"])
+    *_, failover = list_lease_terms(Evidence(production, guarantees=(Guarantee.EXCLUSIVE,)))
+    assert failover.text.values == {"promise_ms": 408, "failover_ms": 380}

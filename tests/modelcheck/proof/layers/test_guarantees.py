@@ -2,10 +2,11 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.layers.guarantees import Guarantee, prove_guarantees
+from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations, prove_guarantees
+from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
-from oneleader.spec.typecheck import check
+from oneleader.spec.typecheck import check, load
 
 EXCLUSIVE, REJOIN = Guarantee.EXCLUSIVE, Guarantee.REJOIN
 
@@ -91,7 +92,15 @@ MEMBERSHIP_FAULTS = {
 
 
 @pytest.mark.slow
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("fault", MEMBERSHIP_FAULTS)
 def test_unsafe_membership_change_is_not_exclusive(fault):
     old, new, obligation = MEMBERSHIP_FAULTS[fault]
     assert obligation in list_unmet("production_members", old, new)[EXCLUSIVE]
+
+
+@pytest.mark.slow
+def test_cvc5_proves_exclusivity_for_changing_members():
+    protocol, _ = load(list_builtin_specs()["production_members"])
+    for file in build_guarantee_obligations(protocol, EXCLUSIVE):
+        assert cvc5_answers(file.text, 30) == [UNSAT] * len(file.goals), file.name

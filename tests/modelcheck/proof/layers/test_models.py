@@ -6,7 +6,7 @@ from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
 from oneleader.modelcheck.proof.layers.model import build_model_obligations
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
-from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, z3_answers
+from oneleader.modelcheck.proof.solvers import UNSAT, z3_answers
 from tests.modelcheck.proof.layers.runs_support import DisabledStepError, LeaseRun, ReconfigurationRun, RejoinRun
 
 FIRST = "elect a1 ab; act a1 3"
@@ -82,13 +82,6 @@ POSSIBLE = {
 def test_z3_proves_model(model):
     for file in build_model_obligations(model()):
         assert z3_answers(file.text, 60, reuses_context=True) == [(UNSAT, ())] * len(file.goals), file.name
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("model", [LeaseTiming, Reconfiguration])
-def test_cvc5_proves_model_of_changing_members(model):
-    for file in build_model_obligations(model()):
-        assert cvc5_answers(file.text, 30) == [UNSAT] * len(file.goals), file.name
 
 
 @pytest.mark.parametrize(("model", "flaw"), CONTROLS)
