@@ -20,6 +20,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Final, Protocol, Self
 
+from oneleader.runtime.file_lock import FileLock, lock_database
 from oneleader.runtime.process import Name
 from oneleader.runtime.recovery_advice import CHANGE_MEMBERS, KEEP_FILE, advise_on_cluster_name
 from oneleader.runtime.sqlite_version import require_supported_sqlite
@@ -28,6 +29,7 @@ from oneleader.runtime.storage_errors import StorageError as StorageError
 from oneleader.runtime.storage_errors import StorageInUseError as StorageInUseError
 from oneleader.runtime.storage_errors import (
     describe_corruption,
+    describe_in_use,
     describe_unusable,
     describe_write_failure,
     translate_read_errors,
@@ -45,6 +47,7 @@ FOUNDED_BY: Final = ", founded by "
 CONFIGURED_WITH: Final = ", with "
 """The separator between a cluster's name and its members' host names or `given` constants."""
 CLOSE_TIMEOUT_SECONDS: Final = 5.0
+WAL_READ_VERSION: Final = 2
 MIN_DATABASE_BYTES: Final = 512
 """The size in bytes of the smallest SQLite database."""
 TABLE: Final = (
@@ -167,7 +170,15 @@ def field_rows(fields: Mapping[str, bytes]) -> list[Row]:
 class Storage:
     """An exclusively locked state file. It is safe to share between threads."""
 
-    def __init__(self, path: Path, connection: sqlite3.Connection, identity: Identity, fields: Mapping[str, bytes]):
+    def __init__(
+        self,
+        path: Path,
+        connection: sqlite3.Connection,
+        file_lock: FileLock | None,
+        identity: Identity,
+        fields: Mapping[str, bytes],
+    ):
+        self._file_lock = file_lock
         self._path = path
         self._connection = connection
         self._identity = identity
@@ -212,10 +223,17 @@ class Storage:
                 )
             if not state_exists(path, create=create):
                 _create(path, identity, new or {})
-            connection = _connect(path)
+            file_lock = lock_database(path)
+        except BlockingIOError as error:
+            raise StorageInUseError(describe_in_use(Path(path))) from error
         except OSError as error:
             raise StorageError(describe_write_failure(Path(path), error)) from error
-        try:
+        with contextlib.ExitStack() as on_failure:
+            if file_lock is not None:
+                on_failure.callback(file_lock.release)
+                _refuse_wal_mode(path, file_lock)
+            connection = _connect(path, is_locked=file_lock is not None)
+            on_failure.callback(connection.close)
             _lock_file(path, connection)
             stored_identity, fields = _read(path, connection)
             if inherited is not None and not _find_mismatches(inherited.identity, stored_identity):
@@ -226,10 +244,8 @@ class Storage:
                 _check_identity(path, identity, stored_identity)
             _sync_to_disk(path, connection)
             _update_identity(path, connection, identity, fields)
-        except BaseException:
-            connection.close()
-            raise
-        return cls(path, connection, identity, fields)
+            on_failure.pop_all()
+        return cls(path, connection, file_lock, identity, fields)
 
     def load(self) -> dict[str, bytes]:
         """Return the stored fields by name.
@@ -266,6 +282,8 @@ class Storage:
             return
         with contextlib.closing(self._connection):
             self._unusable = self._unusable or f"The state file {self._path} was closed."
+        if self._file_lock is not None:
+            self._file_lock.release()
         self._lock.release()
 
     def __enter__(self) -> Self:
@@ -359,13 +377,22 @@ def _write(connection: sqlite3.Connection, rows: Iterable[Row]) -> None:
     connection.execute("COMMIT")
 
 
-def _connect(path: Path) -> sqlite3.Connection:
-    """Connect to an existing file, or raise `StorageError`."""
-    # Only SQLite may open the file, because closing any descriptor of it releases the process's POSIX lock.
+def _refuse_wal_mode(path: Path, file_lock: FileLock) -> None:
+    """Raise `ForeignStateError` for a database in WAL mode, which SQLite cannot even open without its own locking."""
     try:
-        connection = sqlite3.connect(
-            f"{path.as_uri()}?mode=rw", uri=True, timeout=0, isolation_level=None, check_same_thread=False
-        )
+        header = file_lock.read_start(20)
+    except OSError as error:
+        raise StorageError(describe_write_failure(path, error)) from error
+    if header.startswith(b"SQLite format 3\0") and header[19] == WAL_READ_VERSION:
+        raise ForeignStateError(describe_corruption(path, "its header or its tables have been altered"))
+
+
+def _connect(path: Path, *, is_locked: bool) -> sqlite3.Connection:
+    """Connect to an existing file, or raise `StorageError`. If it `is_locked` already, SQLite takes no lock."""
+    # With `nolock=1`, SQLite would still see our lock, take it for a writer's, and not roll back a hot journal.
+    uri = f"{path.as_uri()}?mode=rw{'&vfs=unix-none' if is_locked else ''}"
+    try:
+        connection = sqlite3.connect(uri, uri=True, timeout=0, isolation_level=None, check_same_thread=False)
     except sqlite3.Error as error:
         raise StorageError(describe_write_failure(path, error)) from error
     connection.text_factory = _decode_text

@@ -53,11 +53,7 @@ def translate_read_errors(path: Path) -> Iterator[None]:
     except sqlite3.Error as error:
         code = _primary_code(error)
         if code in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
-            raise StorageInUseError(
-                f"{path} is in use: it is locked by another process, or by another node in this process. Stop "
-                "the other node, or give each node its own `state` path. To share a node among worker processes, use "
-                "the `Election` or `AsyncElection` that the package exports."
-            ) from error
+            raise StorageInUseError(describe_in_use(path)) from error
         if code == sqlite3.SQLITE_NOTADB:
             raise ForeignStateError(
                 describe_unusable(f"{path} is not a node's state file: it is not a SQLite database.")
@@ -65,6 +61,15 @@ def translate_read_errors(path: Path) -> Iterator[None]:
         if code in CAUSES:
             raise StorageError(describe_write_failure(path, error)) from error
         raise ForeignStateError(describe_corruption(path, f"SQLite reports: {error}")) from error
+
+
+def describe_in_use(path: Path) -> str:
+    """Return the message for a state file that is locked."""
+    return (
+        f"{path} is in use: it is locked by another process, or by another node in this process. Stop "
+        "the other node, or give each node its own `state` path. To share a node among worker processes, use "
+        "the `Election` or `AsyncElection` that the package exports."
+    )
 
 
 def _primary_code(error: Exception) -> int | None:

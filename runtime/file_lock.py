@@ -1,0 +1,84 @@
+"""Lock a state file in a way that survives the closing of its other descriptors.
+
+SQLite uses a POSIX lock, which a process loses when it closes any descriptor of the file, for example after making a
+backup. Linux's open file description locks do not have that flaw. They conflict with POSIX locks, so taking one on
+SQLite's lock bytes also excludes nodes of earlier releases, and other users of SQLite.
+"""
+
+from __future__ import annotations
+
+import errno
+import fcntl
+import os
+import struct
+import threading
+from pathlib import Path
+from typing import Final
+
+SET_LOCK: Final[int | None] = getattr(fcntl, "F_OFD_SETLK", None)
+SQLITE_LOCK_OFFSET: Final = 0x40000000
+SQLITE_LOCK_BYTES: Final = 512
+
+_held: set[FileLock] = set()
+_fork_guard = threading.RLock()
+"""Keeps a fork from copying a descriptor that is not in `_held`."""
+
+
+class FileLock:
+    """An exclusive lock on a SQLite database, whose own locking must then be turned off."""
+
+    def __init__(self, descriptor: int) -> None:
+        self._descriptor = descriptor
+
+    def read_start(self, length: int) -> bytes:
+        """Return the first bytes of the file."""
+        return os.pread(self._descriptor, length, 0)
+
+    def release(self, *, unlocks: bool = True) -> None:
+        """Release the lock, or without `unlocks`, only this process's share in it. Safe to call more than once."""
+        with _fork_guard:
+            if self in _held:
+                _held.remove(self)
+                try:
+                    if unlocks:  # A child that has not run `exec` yet still has the descriptor.
+                        _set_lock(self._descriptor, fcntl.F_UNLCK)
+                finally:
+                    os.close(self._descriptor)
+
+
+def _set_lock(descriptor: int, kind: int) -> None:
+    assert SET_LOCK is not None
+    request = struct.pack("hhqqi4x", kind, os.SEEK_SET, SQLITE_LOCK_OFFSET, SQLITE_LOCK_BYTES, 0)
+    fcntl.fcntl(descriptor, SET_LOCK, request)
+
+
+def lock_database(path: Path) -> FileLock | None:
+    """Lock an existing file, or return None if the system or the file system has no such locks.
+
+    Raises:
+        BlockingIOError: The file is locked.
+        OSError: The file cannot be opened for writing.
+    """
+    if SET_LOCK is None:
+        return None
+    with _fork_guard:
+        descriptor = os.open(path, os.O_RDWR)
+        try:
+            _set_lock(descriptor, fcntl.F_WRLCK)
+        except OSError as error:
+            os.close(descriptor)
+            if error.errno in (errno.EAGAIN, errno.EACCES):
+                raise BlockingIOError(error.errno, error.strerror, str(path)) from None
+            return None
+        _held.add(lock := FileLock(descriptor))
+    return lock
+
+
+def _release_in_child() -> None:
+    """Close the inherited descriptors, which would keep the files locked after the parent has died."""
+    for lock in tuple(_held):
+        lock.release(unlocks=False)
+    _fork_guard.release()
+
+
+os.register_at_fork(before=_fork_guard.acquire, after_in_parent=_fork_guard.release, after_in_child=_release_in_child)
