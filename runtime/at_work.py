@@ -58,6 +58,8 @@ def _log_startup(node: Node, process: Process[Any, Any]) -> None:
     log.info("%s of cluster %s %s %s (%s)", settings.me, config.cluster, relation, node.transport.address, spec_label)
     if settings.timers:
         log.info("%s uses the timers %s", settings.me, format_timers(settings.timers, config.timers))
+    if node.mode is not None:
+        node.mode.log_startup()
     if config.coordination is not None:
         default_note = "" if LEASE in config.timers else " (spec default)"
         log.info("%s requests leases of %s%s", settings.me, format_duration_range(settings.lease), default_note)

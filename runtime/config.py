@@ -25,6 +25,7 @@ from oneleader.runtime.durations import (
     resolve_timers,
 )
 from oneleader.runtime.given import GivenValue, GivenValues, bind_given, parse_given
+from oneleader.runtime.lease.terms import LeaseTerms, parse_lease_terms
 from oneleader.runtime.member_names import HostName, find_own_name, name_addresses, number_members, parse_name
 from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.sole_member import warn_about_sole_member
@@ -102,6 +103,12 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The name of the lock to hold. With it, `coordination` is an ordinary URL of the service: `redis://cache/0`."""
     given: dict[str, dict[str, GivenValue]] = {}
     """The value of each `given` constant of the spec, for every member."""
+    exclusive: bool | None = None
+    """Whether to lead only with grants from a quorum. By default, yes, unless the cluster is older than that."""
+    cleanup: str | int | float | None = None
+    """The time that a leadership block may take to end after leadership is lost, 100 ms by default."""
+    clock_drift: str | int | float | None = None
+    """How much any node's clock may run fast or slow, `1 %` by default."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
@@ -130,6 +137,8 @@ class Settings(msgspec.Struct, frozen=True):
     founders: frozenset[int] = frozenset()
     """The numbers of the initial members of this node's type, if membership is dynamic."""
     given: GivenValues = {}
+    lease_terms: LeaseTerms | None = None
+    """The terms of the lease layer. None if the node does not confirm its leadership with a quorum."""
 
     @property
     def everyone(self) -> dict[str, frozenset[int]]:
@@ -355,7 +364,31 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     given = parse_given(config.given, names, kinds)
     settings = Settings(config, me, addresses, listen, sizes, own_timers, (), lease, longest, founders, given)
     warnings += warn_about_sole_member(bind_given(kinds[me.kind], given, me), settings.everyone)
-    return msgspec.structs.replace(settings, warnings=tuple(warnings))
+    lease_terms = _parse_lease_terms(config, kinds[me.kind], own_timers, kinds)
+    return msgspec.structs.replace(settings, warnings=tuple(warnings), lease_terms=lease_terms)
+
+
+def _parse_lease_terms(
+    config: Config, process: Process[Any, Any], timers: Mapping[str, Timer], kinds: Mapping[str, Process[Any, Any]]
+) -> LeaseTerms | None:
+    if process.confirmation is None:
+        if all(other.confirmation is None for other in kinds.values()):
+            _refuse_lease_settings(config, f"{process.protocol} does not confirm leadership with `confirmed by`")
+        return None
+    if config.exclusive and process.confirmation.unmet:
+        raise ConfigError(
+            f"exclusive: {process.protocol} cannot guarantee one leader at a time, because it does not meet an "
+            f"obligation of the lease layer: {process.confirmation.unmet}. Correct the spec, or remove `exclusive`"
+        )
+    return parse_lease_terms(timers[process.confirmation.within].shortest, config.cleanup, config.clock_drift)
+
+
+def _refuse_lease_settings(config: Config, reason: str) -> None:
+    """Raise `ConfigError` if a node without the lease layer has one of its settings."""
+    settings = {"exclusive": config.exclusive or None, "cleanup": config.cleanup, "clock-drift": config.clock_drift}
+    for key, value in settings.items():
+        if value is not None:
+            raise ConfigError(f"{key}: this setting has no effect, because {reason}; remove `{key}`")
 
 
 FOUNDERS = "founders"
@@ -431,6 +464,7 @@ def _validate_client_config(config: Config, url: str, me: Name, kinds: Mapping[s
         raise ConfigError(
             "locks: a client of a lock service cannot grant locks. To name the lock that it holds, set `lock` instead"
         )
+    _refuse_lease_settings(config, "the timers of a lock service client set its safety margin")
     process = kinds[me.kind]
     if config.founders or config.wanted_members:
         raise ConfigError("a client of a lock service has no members; remove `founders` and `wanted-members`")

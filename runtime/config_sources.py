@@ -104,7 +104,7 @@ def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
 def _parse_value(key: str, text: str) -> object:
     if key in ("members", "founders", "wanted-members"):
         return _split(text)
-    return BOOLEANS.get(text.lower(), text) if key in ("insecure", "hints") else text
+    return BOOLEANS.get(text.lower(), text) if key in ("insecure", "hints", "exclusive") else text
 
 
 def _parse_constants(variable: str, text: str) -> dict[str, object]:

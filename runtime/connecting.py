@@ -54,6 +54,7 @@ def create_tcp_transport(
     met: PeerRegistry,
     greetings: Callable[[], tuple[bytes, ...]],
     strangers: Callable[[], frozenset[Name]],
+    established: Callable[[Name, bool], None],
 ) -> TcpTransport:
     """Create the TCP transport that connects the node to the other members. May raise `TlsFilesError`."""
     config, me = settings.config, settings.me
@@ -81,4 +82,5 @@ def create_tcp_transport(
         noted=noted,
         met=met,
         greetings=greetings,
+        established=established,
     )

@@ -120,8 +120,8 @@ def _check_health(node: Node) -> Answer:
     Problems that a restart would not fix are reported, but with status 200. These are a hanging disk, and an
     application that keeps doing a leader's work after losing leadership (unless it exits the process itself).
     """
-    if node.replica.failure is not None:
-        return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{node.replica.failure}\n".encode()
+    if (failure := node.explain_failure()) is not None:
+        return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{failure}\n".encode()
     if node.replica.away:
         return HTTPStatus.OK, "text/plain", b"ok, but the disk is not responding, so the node is not participating\n"
     if node.status().overdue:

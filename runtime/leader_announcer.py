@@ -124,6 +124,8 @@ class LeaderAnnouncer:
             return "was stopped"
         if replica.failure is not None:
             return f"failed ({replica.failure})"
+        if replica.withdrawn:
+            return "withdrew from leadership"
         if replica.token is not None:
             return f"lost leadership because {self._explain_expiry()}"
         event, name, sender = replica.turned
@@ -146,6 +148,8 @@ def _describe_event(event: str, name: str, sender: Name | None) -> str:
             return f"its `{name}` timer expired"
         case "start":  # a deliberate restart, because a node that really starts was not leader before
             return "it resigned"
+        case "suspend":
+            return "its state was out of date"
         case "transfer":
             return "it transferred leadership"
         case "give_up":

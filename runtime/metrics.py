@@ -79,9 +79,14 @@ def _collect_leadership(node: Node) -> Iterator[Metric]:
         )
     help_text = "Leadership blocks that kept running long after they were cancelled."
     yield _counter("overdue_bodies", help_text, node.ignored)
-    yield _gauge(
-        "failed", "1 if this node has stopped participating permanently, otherwise 0.", replica.failure is not None
-    )
+    help_text = "Leadership blocks that took longer to end than the setting `cleanup` allows."
+    yield _counter("cleanup_overruns", help_text, node.blocks.overruns)
+    help_text = "Times that the event loop was blocked for at least half of the shortest election timeout."
+    yield _counter("loop_stalls", help_text, node.stalls.count)
+    if (exclusivity := node.describe_exclusivity()) is not None:
+        yield _gauge("exclusive", "1 if one leader at a time is guaranteed, otherwise 0.", exclusivity.in_force)
+    help_text = "1 if this node has failed or stays out of leadership, otherwise 0."
+    yield _gauge("failed", help_text, node.explain_failure() is not None)
 
 
 def _collect_steps(node: Node) -> Iterator[Metric]:

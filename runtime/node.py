@@ -5,9 +5,9 @@
             async with term as token:
                 ...  # We are the leader. Cancelled when leadership is lost.
 
-Two nodes may briefly both consider themselves leader, because a paused leader only learns that it was deposed when it
-resumes. Safety comes from the fencing token: send it with every write, and have the receiver reject older tokens (see
-`runtime.fencing`).
+The lease layer keeps two blocks from running at once, unless a process is paused or a block ends too late. A paused
+leader only learns that it was deposed when it resumes, so send the fencing token with every write, and have the
+receiver reject older tokens (see `runtime.fencing`).
 """
 
 from __future__ import annotations
@@ -21,7 +21,9 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
+from oneleader.runtime.blocks import RunningBlocks
 from oneleader.runtime.config import Settings
+from oneleader.runtime.confirmation import NEVER
 from oneleader.runtime.connecting import tls_files as tls_files
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
@@ -29,10 +31,11 @@ from oneleader.runtime.counters import LeadershipTime
 from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
 from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
+from oneleader.runtime.lease.mode import Exclusivity
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.replica import Took
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.state_file import open_state
 from oneleader.runtime.status import Status as Status
@@ -42,6 +45,7 @@ from oneleader.runtime.term import OVERDUE_SECONDS
 from oneleader.runtime.term import Term as Term
 from oneleader.runtime.transport.tcp import TcpTransport
 from oneleader.runtime.wiring import Wiring
+from oneleader.runtime.withdrawal import Withdrawal
 
 log = logging.getLogger("oneleader")
 
@@ -67,23 +71,25 @@ class NodeFailedError(Exception):
 class Node:
     """A running node. Create it with `open_node`, and use it only from the event loop that opened it."""
 
-    def __init__(
-        self,
-        settings: Settings,
-        replica: Replica,
-        transport: TcpTransport | CoordinationTransport,
-        failed: asyncio.Future[None],
-    ) -> None:
+    def __init__(self, settings: Settings, wiring: Wiring, failed: asyncio.Future[None]) -> None:
         self.settings = settings
-        self.replica = replica
-        self.transport = transport
+        self.replica = replica = wiring.replica
+        self.transport = transport = wiring.transport
+        self.stalls = wiring.stalls
+        self.blocks = RunningBlocks(settings.me, replica)
+        self.mode = wiring.mode
         self._loop = asyncio.get_running_loop()
+        self.withdrawal = Withdrawal(settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.look))
         self._started_at = time.monotonic()
         self._reported_token: int | None = None
         self._led = LeadershipTime()
         self._check_handle: asyncio.TimerHandle | None = None
         self._changed = asyncio.Event()
+        self._leads_until = NEVER
+        """The end of confirmed leadership at the last check."""
         self._terms: list[Term] = []
+        """The terms whose blocks are running and have not been cancelled."""
+        self._tracking: dict[Term, contextlib.ExitStack] = {}
         self._kept_token: int | None = None
         """The token of the term in which the node stays leader even though no leadership block is running."""
         self._warned_immediate_return = False
@@ -108,7 +114,8 @@ class Node:
     async def leadership(self, ends_process_after: float | None = None) -> AsyncIterator[Term]:
         """Yield a `Term` each time this node becomes leader, for as long as the node is open.
 
-        A node that has lost its durable state does not fail, but never becomes leader.
+        If an exception ends a leadership block or the calling task, the node logs it. The node then stays out of
+        leadership until the application waits for the next term.
 
         Args:
             ends_process_after: If given, exit the process when a leadership block is still running this many seconds
@@ -117,13 +124,13 @@ class Node:
         Raises:
             NodeFailedError: The node has stopped permanently.
         """
+        self.withdrawal.watch_current_task()
         while True:
-            while self.token() is None:
-                await self.changed()
+            await self.wait_for_token()
             term = Term(self, ends_process_after)
             yield term
             while self.token() == term.token:  # the term was kept, or other blocks use it: wait for the next one
-                await self.changed()
+                await self._wait_as_candidate()
 
     def on_change(self, callback: Changed) -> None:
         """Register a callback for when this node gains leadership, loses it, or gets a new token.
@@ -228,14 +235,26 @@ class Node:
             {str(name): self.transport.connected(name) for name in self.settings.peers},
             dict(self.replica.counts.sent),
             dict(self.replica.counts.received),
-            str(self.replica.failure) if self.replica.failure is not None else None,
+            self.explain_failure(),
             time.monotonic() - self._started_at,
             process.spec[0],
             self.telling.leader(),
             self.telling.leaders.change,
             len(self._overdue),
             self.transport.certificate,
+            exclusive=self.describe_exclusivity(),
         )
+
+    def explain_failure(self) -> str | None:
+        """Return why this node cannot become the leader, or None if it can."""
+        return self.withdrawal.reason if self.replica.failure is None else str(self.replica.failure)
+
+    def describe_exclusivity(self) -> Exclusivity | None:
+        """Return whether one leader at a time is guaranteed, or None if the node has no lease layer."""
+        me = self.settings.me
+        members = self.settings.peers if self.electorate is None else self.electorate.members()
+        peers = (member for member in members if member.kind == me.kind and member != me)
+        return None if self.mode is None else self.mode.describe(peers)
 
     def led_seconds(self) -> float:
         """Return the total time for which this node has had confirmed leadership, in seconds."""
@@ -295,15 +314,34 @@ class Node:
         if self._failed.done():
             self._failed.result()
 
+    async def wait_for_token(self) -> int:
+        """Wait until this node is the leader, and return its token."""
+        while (token := self.token()) is None:
+            await self._wait_as_candidate()
+        return token
+
+    async def _wait_as_candidate(self) -> None:
+        """Wait for a change on behalf of an application that is ready to lead."""
+        with self.withdrawal.record_waiting():
+            await self.changed()
+
+    def report_exception(self, error: BaseException) -> None:
+        """Report an exception that ended a leadership block."""
+        self.withdrawal.report_exception(error)
+
     def watch(self, term: Term) -> None:
         """Track `term`, so that its block is cancelled when leadership is lost."""
         self._terms.append(term)
+        self._tracking.setdefault(term, contextlib.ExitStack()).enter_context(self.blocks.track(term.token))
         self.look()
 
     def unwatch(self, term: Term) -> None:
         """Stop tracking `term`, whose block has ended."""
         if term in self._terms:
             self._terms.remove(term)
+        self._start_cleanup()  # A blocked loop may not have noticed the loss of leadership yet.
+        if (tracking := self._tracking.pop(term, None)) is not None:
+            tracking.close()
         if term in self._overdue:
             self._overdue.remove(term)
             log.warning("%s: the overdue leadership block has ended", self.settings.me)
@@ -314,8 +352,8 @@ class Node:
         self._overdue.append(term)
         log.error(
             "%s lost leadership (token %d), but a leadership block is still running %g s after it was "
-            "cancelled, and may overlap with the next leader. Let CancelledError propagate, and await "
-            "long-running operations",
+            "cancelled, and may overlap with the next leader. Let CancelledError propagate and await "
+            "long-running operations, or in a thread, check `leading.leads()` more often",
             self.settings.me,
             term.token,
             OVERDUE_SECONDS,
@@ -354,6 +392,11 @@ class Node:
                 stacklevel=stacklevel + 1,
             )
 
+    def _resign_if_withdrawn(self) -> None:
+        if self.replica.withdrawn:
+            with contextlib.suppress(CannotStepDownError):
+                self.resign()
+
     def _try_resign(self) -> None:
         try:
             self.resign()
@@ -362,8 +405,12 @@ class Node:
 
     def look(self) -> None:
         """Re-evaluate leadership, notify terms and callbacks of a change, and schedule the next check."""
-        token = self.token()
-        self._led.update(self._loop.time(), self.replica.leads_until())
+        token, now = self.token(), self._loop.time()
+        self._start_cleanup()
+        self._leads_until = self.replica.leads_until()
+        self._led.update(now, self._leads_until)
+        if self.replica.withdrawn and self.replica.token is not None:
+            self._loop.call_soon(self._resign_if_withdrawn)
         if self._check_handle is not None:
             self._check_handle.cancel()
             self._check_handle = None
@@ -383,6 +430,9 @@ class Node:
             self._changed.set()
             self._changed = asyncio.Event()
             self._notify_callbacks(token)
+
+    def _start_cleanup(self) -> None:
+        self.blocks.start_cleanup(self.token(), min(self._loop.time(), self._leads_until))
 
     def _notify_callbacks(self, token: int | None) -> None:
         """Call every change callback, and then re-raise the first exception that any of them raised."""
@@ -409,7 +459,7 @@ async def open_node(
 ) -> AsyncIterator[Node]:
     """Run a node for the duration of an `async with` block.
 
-    On exit, its connections are closed at once, so that another node takes over quickly.
+    On exit, a leader hands over, and waits for its leadership blocks to end before it lets its successor act.
 
     Args:
         settings: The validated configuration.
@@ -446,11 +496,13 @@ async def open_node(
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
-        wiring.node = node = Node(settings, replica, transport, failed)
+        wiring.node = node = Node(settings, wiring, failed)
         if isinstance(transport, TcpTransport) and lets_members_change(process):
             node.electorate = MembershipManager(
                 settings, replica, transport, store, known_addresses, everyone, transport.note, lambda: _hand_over(node)
             )
+        if wiring.mode is not None and not has_services:  # `run_node` logs this after the address
+            wiring.mode.log_startup()
         wiring.ages.begin()
         await transport.start()
         disk_watcher = loop.create_task(_watch_disk(node, store))
@@ -463,7 +515,7 @@ async def open_node(
         finally:
             disk_watcher.cancel()
             try:
-                _leave(node)
+                await _leave(node)
                 if not replica.away:
                     wiring.ages.remember()
             finally:  # even if a callback raises
@@ -486,13 +538,23 @@ def _hand_over(node: Node) -> None:
         node.resign()
 
 
-def _leave(node: Node) -> None:
-    """Transfer leadership at once if the spec allows it, and then close the replica."""
+async def _leave(node: Node) -> None:
+    """Transfer leadership at once if the spec allows it, close the replica, and release its grants."""
+    replica, lease = node.replica, node.replica.lease
+    is_healthy = replica.failure is None and not replica.away
     try:
-        hand_over(node.replica, node.likely())
+        try:
+            hand_over(replica, node.likely())
+        finally:
+            replica.close()
+            node.look()  # report the loss of leadership
     finally:
-        node.replica.close()
-        node.look()  # report the loss of leadership
+        if lease is not None:
+            lease.end_session()
+            try:
+                await node.blocks.wait_until_ended()
+            finally:
+                lease.close(saves_promise=is_healthy)
 
 
 async def _watch_disk(node: Node, store: Storage) -> None:

@@ -141,10 +141,15 @@ class PeerRegistry:
 
     def _admit_sender(self, sender: Name) -> bool:
         """Return whether a message from `sender` may be handled, recording the sender's birth if it is new."""
-        birth = self._announced_births.get(sender, UNRECORDED_BIRTH)
         if sender in self.known:
-            return sender not in self._announced_births or birth in (None, self.known[sender])
+            return self.recognizes(sender)
+        birth = self._announced_births.get(sender, UNRECORDED_BIRTH)
         return birth is None or self._record_births({sender: birth})
+
+    def recognizes(self, peer: Name) -> bool:
+        """Return False if `peer` has announced another state than the one that this node knows it by."""
+        birth = self._announced_births.get(peer)
+        return birth is None or birth == self.known.get(peer, birth)
 
     def greeting(self) -> bytes:
         """Return the note to send first on a new connection.

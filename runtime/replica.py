@@ -16,9 +16,13 @@ from random import Random
 from time import perf_counter
 from typing import Any, NamedTuple, assert_never
 
+import msgspec
+
 from oneleader.runtime.clock import CLOCK_TOLERANCE_SECONDS, Clock
 from oneleader.runtime.confirmation import NEVER, AcknowledgementLog
 from oneleader.runtime.counters import Counts
+from oneleader.runtime.fast_failover import STAGGER_FRACTION, FastFailover
+from oneleader.runtime.lease.layer import LeaseLayer, LeaseOwner, LeaseWorld
 from oneleader.runtime.process import Accepted, Everyone, Name, Process, Timer
 from oneleader.runtime.steps import Impossible, Reset, Send, Step, Stop
 from oneleader.runtime.storage import DurableStore, StorageError
@@ -26,19 +30,6 @@ from oneleader.runtime.timers import Timers
 from oneleader.runtime.wire import Letter, MessageDecodeError, NumberTooLargeError, codec_of, fields_of, name_in
 
 log = logging.getLogger("oneleader")
-
-STAGGER_FRACTION = 0.1
-"""The stagger between nodes in a fast failover, as a fraction of the timer's shortest duration.
-
-When the process that a timer waits for dies, the next process in order fires the timer at once, the one after it this
-much later, and so on. If all fired at once, they would split the vote.
-"""
-PREVOTE_STAGGER_FRACTION = 0.015
-"""Like `STAGGER_FRACTION`, for timeouts that write nothing to disk (PreVote).
-
-A pre-vote is rejected by every node whose own timer is still running, so the first few fail and a later one soon
-succeeds.
-"""
 
 
 class Took(NamedTuple):
@@ -85,6 +76,10 @@ class World:
     """Returns the total seconds of system suspend that the clock has missed."""
     reached: Callable[[], frozenset[int]] | None = None
     """Returns the connected processes of the same type. None if connectivity is unknown."""
+    lease: LeaseWorld | None = None
+    """The environment of the lease layer, or None to run without that layer."""
+    late: Callable[[float], None] = lambda _: None
+    """Receives the seconds by which the loop delayed a timer."""
 
 
 class Replica:
@@ -99,26 +94,41 @@ class Replica:
         self._world = world
         self._codec = codec_of(process)
         self._fields = fields_of(process)
-        self._timers = Timers(process.timers, world.loop, world.random, self._on_timeout)
+        self._timers = Timers(process.timers, world.loop, world.random, self._on_timeout, world.late)
+        self._failover = FastFailover(process, me, everyone, self._timers, self._timeout_writes_disk)
         self._next_number = world.random.getrandbits(62)
         self._token: int | None = None
         self.turned: tuple[str, str, Name | None] = ("start", "", None)
         """The event, name and sender (as in `Took`) of the step that last changed leadership."""
         self.away = False
         """Whether incoming messages are currently dropped."""
+        self.withdrawn = False
+        """Whether the process stays out of leadership. It still votes."""
+        self._was_muted = self._must_campaign = False
+        self.is_suspended = False
+        """Whether the process takes no steps until `resume` is called."""
         self._lacked_quorum = False
         """Whether no quorum was reachable when the last election began."""
         self._step_count = 0
-        self._waits_for: dict[str, Name] = {}
         self.state: Any = self._restore_state(world.store.load())
         confirmation = process.confirmation
         self._suspended = world.suspended()
         self._confirmed: AcknowledgementLog | None = None
+        self.lease: LeaseLayer | None = None
         if confirmation is not None:
-            lease_seconds = process.timers[confirmation.within].shortest
-            self._confirmed = AcknowledgementLog(
-                me, lease_seconds, lambda voters: confirmation.holds(everyone, voters, self.state)
-            )
+            self._confirmed = AcknowledgementLog(me, process.timers[confirmation.within].shortest, self.is_quorum)
+            if world.lease is not None:
+                owner = LeaseOwner(
+                    me=me,
+                    loop=world.loop,
+                    random=world.random,
+                    read_clock=lambda: self._now() + self._suspended,
+                    list_nodes=lambda: everyone[process.kind],
+                    is_quorum=self.is_quorum,
+                    renewed=self._on_renewal,
+                    stop=self.stop,
+                )
+                self.lease = LeaseLayer(world.lease, owner)
 
     # Leadership queries
 
@@ -130,14 +140,26 @@ class Replica:
         """
         return None if self.failure is not None else self._token
 
+    @property
+    def is_exclusive(self) -> bool:
+        """Whether the process acts as the leader only with grants from a quorum."""
+        return self.lease is not None and self.lease.terms is not None
+
+    def is_quorum(self, some: frozenset[int]) -> bool:
+        """Return whether the processes in `some` could confirm this one's leadership at present."""
+        confirmation = self.process.confirmation
+        return confirmation is not None and confirmation.holds(self.everyone, some, self.state)
+
     def leads_until(self) -> float:
         """Return the loop time at which confirmed leadership expires unless more acknowledgements arrive.
 
         The result is in the past if leadership is not confirmed.
         """
-        if self.token is None:
+        if self.token is None or self.withdrawn:
             return NEVER
         confirmed = float("inf") if self._confirmed is None else self._confirmed.until
+        if self.lease is not None and self.is_exclusive:
+            confirmed = min(confirmed, self.lease.until - self._suspended)
         if self.process.until is None:
             return confirmed - self._measure_new_suspend()
         deadline = self._timers.deadline(self.process.until)
@@ -177,12 +199,14 @@ class Replica:
 
     def start(self) -> None:
         """Take the initial step. Failures are reported through `World.failed`, not raised."""
+        if self.lease is not None and self.failure is None:
+            self.lease.start()
         now = self._now()
         self._take_step("start", "", now, lambda: self.process.start(self.me, self.everyone, self.state))
 
     def received(self, sender: Name, payload: bytes) -> bool:
         """Handle an incoming message. Return False if it is not a valid message of the protocol."""
-        if self.failure is not None or self.away:
+        if self.failure is not None or self.away or self.is_suspended:
             return True
         now = self._now()
         try:
@@ -214,11 +238,16 @@ class Replica:
         if confirmation is not None and self._confirmed is not None and name == confirmation.message:
             before = self._confirmed.until
             self._confirmed.record_acknowledgement(sender.number, letter.answers)
-            if self._confirmed.until > before and self._token is not None:
-                if now < self._confirmed.until:
-                    self.counts.elections.record_confirmation(now)
-                self._world.changed()
+            if self._confirmed.until > before:
+                self._on_renewal()
         return True
+
+    def _on_renewal(self) -> None:
+        """Report that the end of confirmed leadership may have moved."""
+        if self._token is not None:
+            if (now := self._world.loop.time()) < self.leads_until():
+                self.counts.elections.record_confirmation(now)
+            self._world.changed()
 
     def ask(self, name: str, *arguments: Any) -> bool:
         """Invoke an input or action by name, and return whether the step was taken.
@@ -228,7 +257,7 @@ class Replica:
         """
         if not self._accepts_arguments(name, arguments):
             raise ValueError(f"invalid arguments for {name}: {arguments}")
-        if self.failure is not None:
+        if self.failure is not None or self.is_suspended:
             return False
         function = self.process.inputs.get(name) or self.process.actions[name]
         try:
@@ -236,10 +265,25 @@ class Replica:
         except Impossible as problem:
             self.stop(problem)
             return False
-        if step is None:
+        if step is None or not self._may_change_members(step.state):
             return False
         self._take_step(name, "", self._now(), lambda: step, arguments=arguments)
         return self.failure is None
+
+    def _may_change_members(self, after: Any) -> bool:
+        """Return False if a step to `after` changes a leader's members without a lease from the old and the new ones.
+
+        A leader without a lease could otherwise move to quorums that have no node in common with those of the leader
+        that is still acting.
+        """
+        confirmation = self.process.confirmation
+        if confirmation is None or self.lease is None or not self.is_exclusive:
+            return True
+        if self._token is None or not self._changes_members(self.state, after):
+            return True
+        return self.lease.is_leased_by(self.is_quorum) and self.lease.is_leased_by(
+            lambda some: confirmation.holds(self.everyone, some, after)
+        )
 
     def may_be_asked(self, name: str, arguments: tuple[Any, ...]) -> bool:
         """Return whether the protocol has an input or action `name` that accepts `arguments`."""
@@ -268,18 +312,9 @@ class Replica:
         return False
 
     def died(self, peer: Name) -> None:
-        """Handle a hint that `peer` has died, by expiring early the timers that wait only for that peer.
-
-        This is sound because the model lets a timer expire at any moment.
-        """
-        now = self._now()
-        for timer, awaited in self._waits_for.items():
-            if awaited == peer and self._timers.deadline(timer) is not None and self._token is None:
-                stagger = self.process.timers[timer].shortest * (
-                    STAGGER_FRACTION if self._timeout_writes_disk(timer) else PREVOTE_STAGGER_FRACTION
-                )
-                self._timers.hasten(timer, now + stagger * self._rank_after(peer))
-                self.counts.hastened += 1
+        """Handle a hint that `peer` has died, by expiring early the timers that wait only for that peer."""
+        if self._token is None and self.failure is None:
+            self.counts.hastened += self._failover.handle_death(peer, self._now())
 
     def _timeout_writes_disk(self, timer: str) -> bool:
         """Return whether firing `timer` now would change durable state, as when a candidate votes for itself."""
@@ -289,19 +324,32 @@ class Replica:
             return True
         return any(getattr(after, name) != getattr(self.state, name) for name in self.process.durable)
 
-    def _rank_after(self, peer: Name) -> int:
-        """Return the number of processes between `peer` and this one, in cyclic order of their numbers."""
-        if peer.kind != self.process.kind:
-            return self.me
-        return (self.me - peer.number - 1) % len(self.everyone[peer.kind])
-
     def restart(self) -> None:
         """Simulate a crash and restart, discarding all volatile state. Only valid if `Process.restarts` is true."""
+        self._stop_timers()
+        self._start_from(self.state)
+
+    def suspend(self) -> None:
+        """Give up any leadership and take no further step, because the durable state is out of date."""
+        self._stop_timers()
+        self.is_suspended = True
+        if self._token is not None:
+            self.turned = "suspend", "", None
+            self._set_token(None)
+
+    def resume(self, durable: Mapping[str, Any]) -> None:
+        """Store new values of durable variables, and restart from them."""
+        self.is_suspended = False
+        self._start_from(msgspec.structs.replace(self.state, **durable))
+
+    def _stop_timers(self) -> None:
         for timer in self.process.timers:
             self._timers.stop(timer)
-        self._waits_for.clear()
+            self._failover.forget(timer)
+
+    def _start_from(self, state: Any) -> None:
         self._step_count = 0
-        restarted_state = self.process.restarted(self.everyone, self.state)
+        restarted_state = self.process.restarted(self.everyone, state)
         self._take_step("start", "", self._now(), lambda: self.process.start(self.me, self.everyone, restarted_state))
 
     def rest(self, seconds: float) -> None:
@@ -314,7 +362,7 @@ class Replica:
             self._timers.put_off(self._now() + seconds)
 
     def close(self) -> None:
-        """Stop permanently, so that no further step is taken. The store stays open."""
+        """Stop permanently, so that no further step is taken. The store and the lease layer stay open."""
         self._timers.close()
         if self.failure is None:
             self.failure = ClosedError()
@@ -323,11 +371,11 @@ class Replica:
     # Steps
 
     def _on_timeout(self, timer: str) -> None:
-        self._waits_for.pop(timer, None)
+        self._failover.forget(timer)
         now = self._now()
         if self._token is None:
             self._world.ran_out(self.process.timers[timer])
-            if self._is_election_hopeless(timer):
+            if self._is_election_hopeless(timer) or (self.withdrawn and self._may_postpone_campaign(timer)):
                 self._timers.rearm(
                     timer,
                     now
@@ -341,6 +389,13 @@ class Replica:
             self.counts.elections.record_timeout(now)
         self._take_step("timeout", timer, now, lambda: self.process.timeout(self.me, self.everyone, self.state, timer))
 
+    def _may_postpone_campaign(self, timer: str) -> bool:
+        """Return whether `timer` would start a term, and may be postponed.
+
+        A pre-vote has to take place even on a withdrawn process, which would otherwise refuse those of its peers.
+        """
+        return not self.process.timed and self._timeout_writes_disk(timer)
+
     def _is_election_hopeless(self, timer: str) -> bool:
         """Return whether the election that `timer` would start cannot be won.
 
@@ -352,10 +407,8 @@ class Replica:
         confirmation, reached = self.process.confirmation, self._world.reached
         if reached is None or confirmation is None or timer != confirmation.within or self.process.timed:
             return False
-        before, self._lacked_quorum = (
-            self._lacked_quorum,
-            not confirmation.holds(self.everyone, reached() | {self.me}, self.state),
-        )
+        before = self._lacked_quorum
+        self._lacked_quorum = not self.is_quorum(reached() | {self.me})
         return before and self._lacked_quorum
 
     def _take_step(
@@ -369,7 +422,7 @@ class Replica:
         arguments: tuple[Any, ...] = (),
     ) -> None:
         """Take one step, applying its effects in the safe order given in the module docstring."""
-        if self.failure is not None:
+        if self.failure is not None or self.is_suspended:
             return
         before = self.state
         try:
@@ -387,28 +440,63 @@ class Replica:
             self.counts.elections.record_win()
             if self._confirmed is not None:
                 self._confirmed.begin()
+            if self.lease is not None and token is not None:
+                self.lease.begin_session(token)
         first = self._next_number
-        self._do(effects, now, sender, [payload for _, _, payload in letters])
+        is_muted = token is None and self._is_muted(event)
+        self._apply_effects(effects, now, sender, letters, is_leader=token is not None, is_muted=is_muted)
+        if sender is not None and not effects and after == before:
+            self._handle_ignored_message(sender, now)
+        else:
+            self._was_muted, self._must_campaign = is_muted, False
         sent = [(receiver, outgoing) for receiver, outgoing, _ in letters]
         if token is None and self.counts.elections.since is not None:
             self._count_failed_election(sent)
         is_own_quorum = False
         if token is not None and self._confirmed is not None:
             self._confirmed.record_sent((outgoing.number for _, outgoing in sent), now)
-            if is_own_quorum := self._confirmed.confirm_alone(now):
-                self.counts.elections.record_confirmation(now)
+            is_own_quorum = self._confirmed.confirm_alone(now)
         if self._world.record is not None:
             self._step_count += 1
             took = Took(
                 event, name, self._step_count, sender, letter, arguments, before, after, tuple(sent), now, first
             )
             self._world.record(took)
+        has_new_members = self._changes_members(before, after)
+        if token is not None and self.lease is not None:
+            if has_new_members:
+                self.lease.recount()
+            if sent or is_own_quorum:
+                self.lease.ask_self()
         if token != self._token:
-            self._token = token
             self.turned = event, name, sender
+            self._set_token(token)
+        if is_own_quorum or has_new_members:
+            self._on_renewal()
+
+    def _is_muted(self, event: str) -> bool:
+        """Return whether to lose the messages of a step, because they would start a withdrawn process's campaign."""
+        return self.withdrawn and event == "timeout" and self._confirmed is not None and not self._must_campaign
+
+    def _handle_ignored_message(self, sender: Name, now: float) -> None:
+        """Take a message that the spec ignored as a sign that its sender is campaigning without success."""
+        if self._was_muted:  # The sender may be behind, and learn of the current term only from an election.
+            self._must_campaign = True
+        if self._token is None and self.is_exclusive and self.process.confirmation is not None:
+            self._failover.handle_ignored_message(self.process.confirmation.within, sender, now)
+
+    def _changes_members(self, before: Any, after: Any) -> bool:
+        variable = self.process.founders
+        return variable is not None and getattr(before, variable) != getattr(after, variable)
+
+    def _set_token(self, token: int | None) -> None:
+        self._token = token
+        try:
             self._world.changed()
-        elif is_own_quorum:
-            self._world.changed()
+        finally:
+            # The release comes last, so that a callback can stop its work before another node starts.
+            if self._token is None and self.lease is not None:
+                self.lease.end_session()
 
     def _count_failed_election(self, sent: list[tuple[Name, Letter]]) -> None:
         """Update the counters if the current election has ended without confirmed leadership.
@@ -449,32 +537,46 @@ class Replica:
                 encoded.append((Name(effect.kind, effect.to), letter, self._codec.encode(letter)))
         return encoded
 
-    def _do(
+    def _apply_effects(
         self,
         effects: tuple[Send[Any] | Reset | Stop, ...],
         now: float,
         sender: Name | None,
-        payloads: list[bytes],
+        letters: list[tuple[Name, Letter, bytes]],
+        *,
+        is_leader: bool,
+        is_muted: bool,
     ) -> None:
-        """Set the timers and send the encoded messages, in the order of `effects`."""
-        waiting = iter(payloads)
+        """Set the timers and send the encoded messages, in the order of `effects`. A muted step loses its messages."""
+        waiting = iter(letters)
         for effect in effects:
             match effect:
-                case Send(kind, to, message):
+                case Send():
                     self._next_number += 1
-                    self._world.send(Name(kind, to), next(waiting))
-                    self.counts.sent[type(message).__struct_config__.tag] += 1
+                    receiver, letter, payload = next(waiting)
+                    if not is_muted:
+                        self._send(receiver, letter, payload, is_leader=is_leader, is_reply=receiver == sender)
                 case Reset(timer, since):
                     self._timers.reset(timer, now, since)
-                    if sender is not None and _sends_only_to(sender, effects):
-                        self._waits_for[timer] = sender
-                    else:
-                        self._waits_for.pop(timer, None)
+                    self._failover.record_reset(timer, sender, effects)
                 case Stop(timer):
                     self._timers.stop(timer)
-                    self._waits_for.pop(timer, None)
+                    self._failover.forget(timer)
                 case _:
                     assert_never(effect)
+
+    def _send(self, to: Name, letter: Letter, payload: bytes, *, is_leader: bool, is_reply: bool) -> None:
+        """Send a message, with a grant if it is an acknowledgement, or with an ask if it comes from a leader."""
+        name = type(letter.message).__struct_config__.tag
+        self.counts.sent[name] += 1
+        lease, confirmation = self.lease, self.process.confirmation
+        if lease is not None and confirmation is not None and to.kind == self.process.kind and to.number != self.me:
+            if name == confirmation.message and is_reply:
+                if lease.send_with_grant(to.number, letter.answers, payload):
+                    return
+            elif is_leader and lease.send_with_ask(to.number, letter.number, payload):
+                return
+        self._world.send(to, payload)
 
     def stop(self, problem: Exception) -> None:
         """Stop permanently because of `problem`."""
@@ -483,9 +585,8 @@ class Replica:
         log.critical("%s has stopped permanently: %s", Name(self.process.kind, self.me), problem)
         self._timers.close()
         self.failure = problem
-        self._token = None
         try:
-            self._world.changed()
+            self._set_token(None)
         finally:  # even if the application's callback raises
             self._world.failed(problem)
 
@@ -497,11 +598,6 @@ class Replica:
             return state
         initial_values = {field: getattr(state, field) for field in state.__struct_fields__}
         return self.process.restarted(self.everyone, type(state)(**{**initial_values, **durable_values}))
-
-
-def _sends_only_to(peer: Name, effects: tuple[Send[Any] | Reset | Stop, ...]) -> bool:
-    """Return whether every message in `effects` goes to `peer`, so that no other process can reply."""
-    return all((effect.kind, effect.to) == peer for effect in effects if isinstance(effect, Send))
 
 
 class ClosedError(Exception):

@@ -1,9 +1,9 @@
 """Detect a state file that was replaced by an older copy, and has therefore forgotten promises.
 
-The *age* of a state is the number of times that the protocol has written to it. A node announces each write before it
-sends any message that results from it, along with the age at which it opened its state. A peer that saw a greater age
-in an earlier run drops the node's messages and tells it so. The node then records this in its state and stays out of
-elections.
+The *age* of a state is the number of times that the protocol or the lease layer has written to it. A node announces
+each write before it sends any message that results from it, along with the age at which it opened its state. A peer
+that saw a greater age in an earlier run drops the node's messages and tells it so. The node then records this in its
+state and stays out of elections.
 
 A node persists the ages of its peers with its next write and when it is closed, so elections need no extra disk write.
 A rollback goes undetected if no running peer both heard of the missing writes and still remembers them.
@@ -17,6 +17,7 @@ from typing import Final
 
 import msgspec
 
+from oneleader.runtime.lease import layer
 from oneleader.runtime.peer_registry import StateReplacedError, is_promise
 from oneleader.runtime.process import Name
 from oneleader.runtime.recovery_advice import advise_on_lost_state, format_steps
@@ -82,8 +83,8 @@ class Ages:
         self._rolled_back: dict[Name, RollbackNote] = {}
 
     def store(self, changed: Mapping[str, bytes]) -> None:
-        """Implement `DurableStore.store`. A write of protocol fields increments the age and announces it."""
-        if self._birth() is None or not any(map(is_promise, changed)):
+        """Implement `DurableStore.store`. A write of a promise increments the age and announces it."""
+        if self._birth() is None or not any(is_promise(name) or name == layer.ROW for name in changed):
             self._store.store(changed)
             return
         self._persist(changed, self._record.age + 1, self._record.found_by)

@@ -14,6 +14,7 @@ import msgspec
 
 from oneleader.runtime import membership, peer_registry, rollback_detection
 from oneleader.runtime.config import Settings
+from oneleader.runtime.lease import layer, mode
 from oneleader.runtime.process import Process
 from oneleader.runtime.state_migration import describe_predecessor_state
 from oneleader.runtime.storage import APPLICATION_ID, Identity, Storage, journal_path, state_exists
@@ -40,9 +41,10 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
     sizes = {**settings.sizes, me.kind: len(settings.founders)} if settings.founders else settings.sizes
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
     predecessor = describe_predecessor_state(process, identity, me, settings.everyone, log_takeover=log_takeover)
+    initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
     with contextlib.ExitStack() as on_failure:
         try:
-            storage = Storage.open(path, identity, new=peer_registry.create_initial_fields(), inherited=predecessor)
+            storage = Storage.open(path, identity, new=initial_fields, inherited=predecessor)
             on_failure.callback(storage.close)
             _decode_fields(process, storage.load())
         except (msgspec.DecodeError, KeyError) as error:
@@ -60,6 +62,8 @@ def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> N
         peer_registry.ROW: peer_registry.STATES,
         rollback_detection.ROW: rollback_detection.KEPT,
         membership.ROW: membership.PLACES,
+        layer.ROW: layer.STORED,
+        mode.ROW: mode.STORED,
     }
     for name, value in fields.items():
         if peer_registry.is_promise(name):
@@ -71,8 +75,7 @@ def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> N
 def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
     """Raise what the node would raise for its state file, and return whether the file exists.
 
-    Opening a state locks and rewrites it, so this opens a copy. Do not call it in a process that runs the node: closing
-    any descriptor of a file releases the process's POSIX locks on it.
+    Opening a state locks and rewrites it, so this opens a copy.
 
     Raises:
         ForeignStateError: The node would reject the file, or stay out of elections because of it.

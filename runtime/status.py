@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from oneleader.runtime.leaders import Change, Leader
+from oneleader.runtime.lease.mode import Exclusivity
 from oneleader.runtime.transport.renewal import Certificate
 from oneleader.runtime.version import RUNTIME_VERSION
 
@@ -39,3 +40,5 @@ class Status:
     """The certificate with which the node authenticates itself. None without TLS."""
     runtime_version: str = RUNTIME_VERSION
     """The version of Oneleader that this node's runtime comes from."""
+    exclusive: Exclusivity | None = None
+    """Whether there is at most one leader at a time. None if the spec does not confirm leadership with a quorum."""

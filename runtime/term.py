@@ -19,9 +19,7 @@ IMMEDIATE_RETURN_SECONDS = 0.25
 class LeaderNode(Protocol):
     """The part of `Node` that a `Term` uses."""
 
-    def token(self) -> int | None: ...
-
-    async def changed(self) -> None: ...
+    async def wait_for_token(self) -> int: ...
 
     def watch(self, term: Term) -> None: ...
 
@@ -34,6 +32,8 @@ class LeaderNode(Protocol):
     def overdue(self, term: Term) -> None: ...
 
     def leads_with(self, token: int) -> bool: ...
+
+    def report_exception(self, error: BaseException) -> None: ...
 
 
 class Term:
@@ -64,9 +64,7 @@ class Term:
         self.kept = True
 
     async def __aenter__(self) -> int:
-        while (token := self._node.token()) is None:
-            await self._node.changed()
-        self.token = token
+        self.token = token = await self._node.wait_for_token()
         self._task = asyncio.current_task()
         if self._ends_process_after is not None:
             self._cleanups.enter_context(
@@ -81,6 +79,8 @@ class Term:
     ) -> bool:
         self._cleanups.close()
         self._node.unwatch(self)
+        if isinstance(error, Exception):
+            self._node.report_exception(error)
         if not self._lost or self._task is None:
             immediate = kind is None and time.monotonic() - self._entered_at < IMMEDIATE_RETURN_SECONDS
             self.resigned_immediately = await self._node.left(self) and immediate

@@ -50,6 +50,8 @@ class Leading:
         self._settled, self._lost = threading.Event(), threading.Event()
         self._done = asyncio.Event()
         self._term: Term | None = None
+        self._error: Exception | None = None
+        """The exception that ended the caller's block."""
 
     def keep(self) -> None:
         """Remain leader after the `Election.leadership()` block has ended, as `Term.keep()` does."""
@@ -65,15 +67,23 @@ class Leading:
         self._lost.wait(seconds)
         return self.leads()
 
-    async def _hold(self, node: Node | NodeRunner) -> None:
-        """Hold a term in the node's thread until the caller's block ends or leadership is lost."""
-        async for term in node.leadership():
+    async def _hold(self, runner: NodeRunner) -> None:
+        """Hold a term in the node's thread until the caller's block ends."""
+        async for term in runner.leadership():
             self._term = term
             term.warns = False  # the warning belongs in the caller's thread
             async with term as self.token:
                 self._settled.set()
-                await self._done.wait()
+                try:
+                    await self._done.wait()
+                except asyncio.CancelledError:
+                    # A thread cannot be cancelled, and the next leader has to wait until it has left its block.
+                    self._lost.set()
+                    await self._done.wait()
+                    raise
             self._lost.set()
+            if self._error is not None and runner.node is not None:
+                runner.node.report_exception(self._error)
             return
 
 
@@ -98,6 +108,7 @@ class Election:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._stop = asyncio.Event()
         self._thread: threading.Thread | None = None
+        self._threads_in_blocks: list[int] = []
 
     def start(self) -> None:
         """Start the node and wait until it is running. This raises the same exceptions as `open_node`."""
@@ -114,8 +125,10 @@ class Election:
             raise self._error
 
     def close(self) -> None:
-        """Stop the node, so that another one takes over quickly."""
+        """Stop the node, so that another one takes over as soon as the leadership blocks of this one have ended."""
         if (loop := self._loop) is not None and self._thread is not None and self._pid == os.getpid():
+            if threading.get_ident() in self._threads_in_blocks and (node := self._runner.node) is not None:
+                node.blocks.shutdown_seconds = 0.0  # The caller's own block cannot end during this call.
             with contextlib.suppress(RuntimeError):  # another thread has just closed it
                 loop.call_soon_threadsafe(self._stop.set)
             self._thread.join()
@@ -176,13 +189,18 @@ class Election:
         leading = Leading(self)
         holding = asyncio.run_coroutine_threadsafe(leading._hold(self._runner), loop)
         holding.add_done_callback(lambda _: leading._settled.set())
+        self._threads_in_blocks.append(thread := threading.get_ident())
         try:
             if not leading._settled.wait(timeout):
                 raise TimeoutError(f"{self._settings.me} did not become the leader within {timeout:g} s")
             if leading.token is None:
                 holding.result()  # raises the node's failure
             yield leading
+        except Exception as error:
+            leading._error = error
+            raise
         finally:
+            self._threads_in_blocks.remove(thread)
             if leading.token is None:
                 holding.cancel()
             with contextlib.suppress(RuntimeError):  # the node has been closed

@@ -13,10 +13,19 @@ class Timers:
     """One-shot timers whose duration is chosen at random on every reset. `fired` is called when one expires.
 
     A timer that is reset repeatedly costs one loop callback each time it would have expired, not one per reset. Only
-    the earliest deadline is scheduled, and its callback checks whether the deadline has moved.
+    the earliest deadline is scheduled, and its callback checks whether the deadline has moved. `late` receives the
+    seconds by which the loop delayed each callback.
     """
 
-    def __init__(self, timers: Mapping[str, Timer], loop: Clock, random: Random, fired: Callable[[str], None]) -> None:
+    def __init__(
+        self,
+        timers: Mapping[str, Timer],
+        loop: Clock,
+        random: Random,
+        fired: Callable[[str], None],
+        late: Callable[[float], None] = lambda _: None,
+    ) -> None:
+        self._late = late
         self._timers = timers
         self._loop = loop
         self._random = random
@@ -59,6 +68,10 @@ class Timers:
         """Return when a timer expires, or None if it is not armed."""
         return self._deadlines.get(name)
 
+    def get_earliest_deadline(self, name: str) -> float:
+        """Return when an armed timer would expire if it had drawn its shortest duration."""
+        return self._reset_at[name] + self._timers[name].shortest
+
     def close(self) -> None:
         """Stop all timers permanently."""
         self._deadlines.clear()
@@ -76,7 +89,7 @@ class Timers:
         self._calls[name] = self._loop.call_at(deadline, self._on_deadline, name)
 
     def _on_deadline(self, name: str) -> None:
-        del self._calls[name]
+        self._late(self._loop.time() - self._calls.pop(name).when())
         deadline = self._deadlines.get(name)
         if deadline is None:
             return

@@ -1,4 +1,4 @@
-"""Connect the parts of a running node: its transport, its replica and the detection of lost state."""
+"""Connect the parts of a running node: its transport, replica, lease layer and the detection of lost state."""
 
 from __future__ import annotations
 
@@ -16,14 +16,18 @@ from oneleader.runtime.connecting import create_tcp_transport, tls_files, to_pee
 from oneleader.runtime.coordination.addresses import service_at
 from oneleader.runtime.coordination.service import LockService
 from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.lease.layer import LeaseWorld
+from oneleader.runtime.lease.mode import ExclusiveMode
 from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.probe import is_dead
 from oneleader.runtime.process import Everyone, Name, Process
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
-from oneleader.runtime.storage import Storage
+from oneleader.runtime.stall_warning import StallWarning
+from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.tcp import TcpTransport
+from oneleader.runtime.withdrawal import Cause
 
 if TYPE_CHECKING:
     from oneleader.runtime.node import Node
@@ -59,6 +63,19 @@ class Wiring:
         self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
+        timeout = process.until if process.confirmation is None else process.confirmation.within
+        self.stalls = StallWarning(me, float("inf") if timeout is None else settings.timers[timeout].shortest)
+        self.mode: ExclusiveMode | None = None
+        lease = None
+        if settings.lease_terms is not None and process.confirmation is not None:
+            terms, setting, unmet = settings.lease_terms, settings.config.exclusive, process.confirmation.unmet
+            self.mode = ExclusiveMode(me, terms, setting, unmet, store, self._send_note)
+            lease = LeaseWorld(
+                terms if self.mode.enabled else None,
+                self.ages,
+                self._send_lease_note,
+                lambda: self.registry.birth or 0,
+            )
         world = World(
             asyncio.get_running_loop(),
             random,
@@ -70,6 +87,8 @@ class Wiring:
             lambda timer: self.node.telling.leaders.record_timeout(timer),
             get_suspended_seconds,
             self._find_connected_peers,
+            lease,
+            self.stalls.record_delay,
         )
         self.replica = Replica(tuned, me.number, everyone, world)
 
@@ -94,6 +113,7 @@ class Wiring:
                 self.registry,
                 self._list_greetings,
                 self._find_strangers,
+                self._handle_connection,
             )
         where = config.coordination if config.coordination is not None else "its own lock service"
         name = f"{settings.me}.{config.cluster}"
@@ -111,6 +131,10 @@ class Wiring:
         self.replica.received(sender, payload)
 
     def _handle_note(self, sender: Name, text: bytes) -> None:
+        lease = self.replica.lease
+        if lease is not None and self._is_trusted(sender) and lease.handle_note(sender.number, text):
+            return
+        self._update_mode(sender, lambda mode: mode.handle_note(sender, text, self.replica.is_quorum))
         self.registry.handle_note(sender, text)
         self.ages.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
@@ -118,7 +142,50 @@ class Wiring:
         if self.node.electorate is not None:
             self.node.electorate.handle_note(text)
 
+    def _is_trusted(self, peer: Name) -> bool:
+        """Return whether `peer` may take part in the lease layer, which it may not if it has forgotten promises."""
+        is_fellow = peer.kind == self._process.kind and peer in self._settings.addresses
+        return is_fellow and self.registry.recognizes(peer) and not self.ages.is_older(peer)
+
+    def _handle_connection(self, peer: Name, has_layers: bool) -> None:
+        self._update_mode(peer, lambda mode: mode.record_connection(peer, has_layers))
+        if self.replica.lease is not None:
+            self.replica.lease.inquire()  # The peer may be a leader that has restarted.
+
+    def _update_mode(self, peer: Name, update: Callable[[ExclusiveMode], None]) -> None:
+        """Let the mode learn something about `peer`, and apply the result."""
+        lease = self.replica.lease
+        if self.mode is None or lease is None or peer.kind != self._process.kind:
+            return
+        try:
+            update(self.mode)
+        except StorageError as error:
+            self._stop(error)
+        if not self.mode.enabled and lease.terms is not None:
+            lease.end_session()
+            lease.terms = None
+        connected = self._find_connected_peers()
+        old_peers = sorted(name for name in self.mode.old_peers if name.number in connected)
+        grantors = connected - {name.number for name in old_peers} | {self._settings.me.number}
+        if self.mode.enabled and old_peers and not self.replica.is_quorum(grantors):
+            self.node.withdrawal.begin(
+                Cause.NO_GRANTS,
+                f"it needs grants from {', '.join(map(str, old_peers))}, whose release has no lease layer. Upgrade "
+                "all nodes, or set `exclusive = false`",
+            )
+        else:
+            self.node.withdrawal.end(Cause.NO_GRANTS)
+
+    def _send_lease_note(self, to: int, note: bytes, payload: bytes) -> None:
+        peer = Name(self._process.kind, to)
+        if isinstance(self.transport, TcpTransport) and peer in self._settings.addresses:
+            if payload:
+                self.transport.send(peer, payload, note)
+            else:
+                self.transport.send_note(peer, note)
+
     def _handle_disconnect(self, peer: Name) -> None:
+        self._update_mode(peer, lambda _: None)
         if self._settings.config.hints and not self._process.timed:
             probe = asyncio.create_task(self._probe_peer(peer))
             self._probes.add(probe)
@@ -135,7 +202,8 @@ class Wiring:
 
     def _list_greetings(self) -> tuple[bytes, ...]:
         membership = () if self.node.electorate is None else (self.node.electorate.greeting(),)
-        return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *membership)
+        mode = () if self.mode is None else (self.mode.greeting(),)
+        return (self.registry.greeting(), *self.ages.greetings(), self._consistency.greeting, *mode, *membership)
 
     def _find_strangers(self) -> frozenset[Name]:
         return frozenset() if self.node.electorate is None else self.node.electorate.strangers()

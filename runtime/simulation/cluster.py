@@ -9,17 +9,21 @@ from random import Random
 from typing import Any
 
 from oneleader.runtime.config import FOUNDERS
+from oneleader.runtime.lease.layer import LeaseWorld
+from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
+from oneleader.runtime.peer_registry import Promises
 from oneleader.runtime.process import Everyone, Name, Process, Timer
 from oneleader.runtime.replica import Replica, Took, World
+from oneleader.runtime.simulation.application import Application, BlockLog
+from oneleader.runtime.simulation.application import TwoLeadersError as TwoLeadersError
 from oneleader.runtime.simulation.loop import VirtualLoop
 from oneleader.runtime.simulation.operator import Operator
 from oneleader.runtime.simulation.world import Disk, Link, Network, ProcessLoop
 from oneleader.runtime.state_migration import make_migration
 from oneleader.runtime.steps import Impossible
+from oneleader.runtime.transport import NOTE
 
-
-class TwoLeadersError(Exception):
-    """Two processes were leader with the same fencing token."""
+NOTE_HEADER_BYTES = 2
 
 
 class ImpossibleStepError(Exception):
@@ -33,6 +37,16 @@ class ImpossibleStepError(Exception):
     def __reduce__(self) -> tuple[type[ImpossibleStepError], tuple[Name, Impossible]]:
         """Pickle the constructor's arguments rather than the message, so that another process can rebuild this."""
         return type(self), (self.name, self.problem)
+
+
+@dataclass(frozen=True)
+class LeaseSettings:
+    """The settings of the lease layer on every node. The defaults are those of a real node."""
+
+    cleanup: float = DEFAULT_CLEANUP_SECONDS
+    drift: float = DEFAULT_CLOCK_DRIFT
+    runs_blocks: bool = False
+    """Whether each leader runs a leadership block, so that an overlap raises `OverlapError`."""
 
 
 @dataclass
@@ -51,6 +65,9 @@ class Member:
     """The process type that it runs after its spec is changed."""
     is_gone: bool = False
     """Whether it has been stopped permanently."""
+    application: Application | None = None
+    timer_factor: float = 1.0
+    """The factor by which its configuration multiplies all timers from its next start."""
 
     @property
     def elected(self) -> int:
@@ -74,6 +91,13 @@ class Cluster:
     everyone: Everyone
     led: dict[int, Name] = field(default_factory=dict)
     seen: Callable[[Name, Took], None] | None = None
+    lease: LeaseSettings | None = None
+    """None if leaders act without grants."""
+
+    @cached_property
+    def block_log(self) -> BlockLog:
+        """When each leadership block started and ended."""
+        return BlockLog(self.loop.time, lambda name: self.members[name].loop.is_paused)
 
     def start(self, name: Name) -> None:
         """Start a process from the state on its disk, if it is down or has failed."""
@@ -89,31 +113,45 @@ class Cluster:
         def send(to: Name, payload: bytes) -> None:
             self.network.send(name, to, payload, member.disk.wait())
 
+        def send_note(to: int, note: bytes, payload: bytes) -> None:
+            # A note and its message share a packet, as they share a write on a real connection.
+            send(Name(name.kind, to), NOTE + bytes((len(note),)) + note + payload)
+
         def changed() -> None:
             if (token := replica.token) is not None and self.led.setdefault(token, name) != name:
                 raise TwoLeadersError(
                     f"{self.led[token]} and {name} were both leader with token {token}, at {self.loop.time():.6f} s"
                 )
+            if member.application is not None:
+                member.application.look()
 
         def failed(problem: Exception) -> None:
             if isinstance(problem, Impossible):
                 raise ImpossibleStepError(name, problem)
 
-        seen = self.seen
+        seen, process = self.seen, _scale_timers(member.process, member.timer_factor)
+        lease = None
+        if self.lease is not None and process.confirmation is not None:
+            seconds = process.timers[process.confirmation.within].shortest
+            lease = LeaseWorld(LeaseTerms(seconds, self.lease.cleanup, self.lease.drift), member.disk, send_note)
         world = World(
             member.loop,
             Random(f"{self.seed} {name} {member.starts}"),
-            member.disk,
+            Promises(member.disk, made=False),
             send,
             changed,
             failed,
             record=None if seen is None else lambda took: seen(name, took),
+            lease=lease,
         )
-        replica = member.replica = Replica(member.process, name.number, self.everyone, world)
+        replica = member.replica = Replica(process, name.number, self.everyone, world)
+        if self.lease is not None and self.lease.runs_blocks and process.confirmation is not None:
+            random = Random(f"blocks {self.seed} {name} {member.starts}")
+            member.application = Application(name, replica, member.loop, random, self.lease.cleanup, self.block_log)
 
         def received(sender: Name, payload: bytes) -> None:
             if member.replica is replica:
-                member.loop.happens(lambda: member.replica is replica and replica.received(sender, payload))
+                member.loop.happens(lambda: member.replica is replica and _deliver(replica, sender, payload))
 
         self.network.receivers[name] = received
         member.loop.died = lambda: self.kill(name)
@@ -133,14 +171,22 @@ class Cluster:
             return
         member.elected_before = member.elected
         member.replica.close()
-        member.replica = None
+        if member.replica.lease is not None:
+            member.replica.lease.close()
+        if member.application is not None:
+            member.application.kill()
+        member.replica = member.application = None
         member.disk.busy_until = 0.0
         del self.network.receivers[name]
         if seen:
-            for other in self.members.values():
-                if other.replica is not None and (other.name, name) not in self.network.cut:
-                    delay = self.network.link.delay(self.network.random)
-                    self.loop.call_later(delay, self._report_death, other, other.replica, name)
+            self.refuse_connections(name)
+
+    def refuse_connections(self, name: Name) -> None:
+        """Make the other processes find their connections to `name` refused, so that they take it for dead."""
+        for other in self.members.values():
+            if other.name != name and other.replica is not None and (other.name, name) not in self.network.cut:
+                delay = self.network.link.delay(self.network.random)
+                self.loop.call_later(delay, self._report_death, other, other.replica, name)
 
     def change(self, name: Name) -> None:
         """Kill a process, migrate its disk, and make it run the other spec from its next start."""
@@ -192,6 +238,23 @@ class Cluster:
             self.kill(name)
 
 
+def _scale_timers(process: Process[Any, Any], factor: float) -> Process[Any, Any]:
+    if factor == 1:
+        return process
+    timers = {name: Timer(name, old.shortest * factor, old.longest * factor) for name, old in process.timers.items()}
+    return replace(process, timers=timers)
+
+
+def _deliver(replica: Replica, sender: Name, packet: bytes) -> None:
+    if packet.startswith(NOTE):
+        end = NOTE_HEADER_BYTES + packet[1]
+        if replica.lease is not None:
+            replica.lease.handle_note(sender.number, packet[NOTE_HEADER_BYTES:end])
+        packet = packet[end:]
+    if packet:
+        replica.received(sender, packet)
+
+
 def cluster_of(
     processes: Mapping[str, Process[Any, Any]],
     sizes: Mapping[str, int],
@@ -206,6 +269,7 @@ def cluster_of(
     started: bool = True,
     founders: int | None = None,
     others: Mapping[str, Process[Any, Any]] | None = None,
+    lease: LeaseSettings | None = None,
 ) -> Cluster:
     """Build a simulated cluster.
 
@@ -222,6 +286,7 @@ def cluster_of(
         started: Whether to start all processes.
         founders: With dynamic membership, how many of the first processes are initial members. By default, all are.
         others: The process types to run after a change of spec.
+        lease: The settings of the lease layer. By default, leaders act without it.
     """
     random = Random(seed)
     loop = VirtualLoop()
@@ -243,7 +308,7 @@ def cluster_of(
             own = Random(random.getrandbits(64))
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
             members[name] = Member(name, with_timers(process), disk, ProcessLoop(loop, rates(own)), other=other)
-    cluster = Cluster(seed, loop, network, members, everyone, seen=seen)
+    cluster = Cluster(seed, loop, network, members, everyone, seen=seen, lease=lease)
     if started:
         cluster.start_all()
     return cluster

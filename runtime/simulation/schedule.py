@@ -34,6 +34,9 @@ class Fault(Enum):
     CHANGE_MEMBER = "add or remove"
     REPLACE = "lose the disk of, and replace"
     CHANGE_SPEC = "kill and change the spec of"
+    CHANGE_TIMERS = "kill and change the timers of"
+    REFUSE = "refuse connections to"
+    """Make the peers of a process take it for dead, as a firewall does that rejects their connections."""
     ASK = "ask"
     """Invoke an input or action of the protocol, as the application would."""
 
@@ -67,12 +70,15 @@ class FaultEvent:
 
 
 Schedule = tuple[FaultEvent, ...]
-DEADLY = frozenset({Fault.KILL, Fault.BEFORE_STORE, Fault.AFTER_STORE, Fault.FORGET, Fault.WIPE})
+DEADLY = frozenset({Fault.KILL, Fault.BEFORE_STORE, Fault.AFTER_STORE, Fault.FORGET, Fault.WIPE, Fault.CHANGE_TIMERS})
+TIMER_FACTORS = (1.0, 4.0, 0.5, 2.0)
+"""The multiples of the configured timers that a process goes through when its timers are changed."""
 RECOVERY_EVENTS = {
     **dict.fromkeys(DEADLY, (Fault.START,)),
     Fault.CHANGE_SPEC: (Fault.START,),
     Fault.CHANGE_MEMBER: (),
     Fault.REPLACE: (),
+    Fault.REFUSE: (),
     Fault.PAUSE: (Fault.RESUME,),
     Fault.SEPARATE: (Fault.HEAL,),
     Fault.CUT: (Fault.HEAL,),
@@ -173,6 +179,12 @@ def inject_fault(cluster: Cluster, one: FaultEvent) -> None:
             cluster.members[name].disk.fields = {}
         case Fault.CHANGE_SPEC, (name,):
             cluster.change(name)
+        case Fault.CHANGE_TIMERS, (name,):
+            cluster.kill(name)
+            member = cluster.members[name]
+            member.timer_factor = TIMER_FACTORS[(TIMER_FACTORS.index(member.timer_factor) + 1) % len(TIMER_FACTORS)]
+        case Fault.REFUSE, (name,):
+            cluster.refuse_connections(name)
         case Fault.CHANGE_MEMBER, (name,):
             cluster.operator.change(name)
         case Fault.REPLACE, (name,):

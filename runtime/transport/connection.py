@@ -63,6 +63,8 @@ class Connection(asyncio.BufferedProtocol):
         self.peer: Name | None = None
         self.dialled = False
         self.reads_notes = False
+        self.has_layers = False
+        """Whether the peer's release has the lease layer and rejoining."""
         self.beside = False
         """Whether the dialled peer runs the predecessor spec. See `Cluster.beside`."""
         self.remote = "?"
@@ -92,10 +94,10 @@ class Connection(asyncio.BufferedProtocol):
         """Whether a write would be sent promptly."""
         return self.peer is not None and not self._closing and not self._paused
 
-    def write(self, body: bytes) -> None:
-        """Send `body` as one frame."""
+    def write(self, *bodies: bytes) -> None:
+        """Send each body as one frame."""
         assert self._transport is not None
-        self._transport.write(frame(body))
+        self._transport.write(b"".join(map(frame, bodies)))
 
     def close(self) -> None:
         """Flush pending data and close. The connection is not reported as broken."""
@@ -206,6 +208,7 @@ class Connection(asyncio.BufferedProtocol):
             case Name():
                 self.peer = turn.then
                 self.reads_notes = turn.reads_notes
+                self.has_layers = turn.layers
                 self.beside = turn.beside
                 self._handshake = None
                 self._frames.limit = self._limits.frame_bytes

@@ -54,6 +54,8 @@ class _Hello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
     """The birth by which the sender knows the receiver's state."""
     runs: tuple[str, ...] = ()
     """The identifiers of the sender's real spec, if it presents itself as the receiver's. Older nodes ignore this."""
+    layers: bool = False
+    """Whether the sender's release has the lease layer and rejoining."""
 
 
 class _AnyHello(msgspec.Struct, frozen=True, array_like=True, tag="hello"):
@@ -141,6 +143,8 @@ class Handshake:
     """How many of `Terms.ways` the dialled peer has already rejected."""
     met: int | None = None
     """The birth by which the other side knows this node's state, if it has sent one."""
+    layers: bool = False
+    """Whether the other side has said that it has the lease layer and rejoining."""
 
 
 @dataclass(frozen=True)
@@ -153,6 +157,8 @@ class Turn:
     """Whether the dialled peer reads notes."""
     beside: bool = False
     """Whether the dialled peer runs the predecessor spec in `Terms.beside`."""
+    layers: bool = False
+    """Whether the identified peer has the lease layer and rejoining."""
 
 
 def opening(handshake: Handshake) -> bytes | None:
@@ -182,7 +188,7 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
                 return _refuse(Reason.MALFORMED, "invalid hello")
             return _handle_hello(handshake, hello)
         case _Ready() if handshake.claimed is not None:
-            return Turn(None, handshake.claimed)
+            return Turn(None, handshake.claimed, layers=handshake.layers)
         case _:
             return _refuse(Reason.MALFORMED, "invalid handshake")
 
@@ -209,6 +215,7 @@ def _encode_hello(terms: Terms, to: Name, called: ProtocolIdentity, source_hash:
         birth=terms.birth,
         met=terms.known.get(to),
         runs=() if called == terms.own else terms.spec,
+        layers=True,
     )
     return _encode(hello)
 
@@ -243,12 +250,11 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         called = terms.beside if beside and not hello.runs and terms.beside is not None else terms.own
         hashes = texts_of(called.spec)
         source_hash = hello.spec_sha256 if hello.spec_sha256 in hashes else hashes[0]
-        return Turn(
-            _encode_hello(terms, claimed, called, source_hash), replace(handshake, claimed=claimed, met=hello.met)
-        )
+        reply = _encode_hello(terms, claimed, called, source_hash)
+        return Turn(reply, replace(handshake, claimed=claimed, met=hello.met, layers=hello.layers))
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
-    return Turn(_encode(_Ready()), claimed, hello.notes, beside)
+    return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers)
 
 
 def _runs_spec(hello: _Hello, called: ProtocolIdentity) -> bool:

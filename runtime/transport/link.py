@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Protocol
 
+from oneleader.runtime.transport import NOTE
 from oneleader.runtime.transport.limits import Limits
 from oneleader.runtime.transport.stats import DropReason, Stats
 
@@ -23,8 +24,8 @@ class Outlet(Protocol):
         """Whether the connection accepts writes now. When it does so again, the link should be flushed."""
         ...
 
-    def write(self, body: bytes) -> None:
-        """Send `body` as one frame."""
+    def write(self, *bodies: bytes) -> None:
+        """Send each body as one frame."""
         ...
 
 
@@ -56,17 +57,25 @@ class Link:
         self._was_connected = False
         """Whether there has ever been a connection."""
 
-    def send(self, payload: bytes) -> None:
-        """Send a payload now if possible, or else queue it. If the queue is full, drop its oldest payload."""
+    def send(self, payload: bytes, note: bytes = b"") -> None:
+        """Send a payload now if possible, or else queue it. If the queue is full, drop its oldest payload.
+
+        A `note` is sent just before the payload, or is lost if the payload has to wait.
+        """
         outlet = self.outlet
         if outlet is not None and not self._queue and outlet.writable:
-            self._write(outlet, payload)
+            self._write(outlet, payload, note)
             return
         self._drop_stale()
         self._queue.append((self._clock(), payload))
         if len(self._queue) > self._limits.waiting:
             self._queue.popleft()
             self._stats.dropped[DropReason.QUEUE_FULL] += 1
+
+    def send_note(self, note: bytes) -> None:
+        """Send a note if the peer is connected and supports notes."""
+        if self.outlet is not None and self.outlet.writable and self.outlet.reads_notes:
+            self.outlet.write(NOTE + note)
 
     def flush(self) -> None:
         """Send queued payloads for as long as the connection accepts them."""
@@ -76,9 +85,12 @@ class Link:
             self._write(outlet, self._queue.popleft()[1])
         self._was_connected = self._was_connected or outlet is not None
 
-    def _write(self, outlet: Outlet, payload: bytes) -> None:
+    def _write(self, outlet: Outlet, payload: bytes, note: bytes = b"") -> None:
         if not outlet.beside or self._understood(payload):
-            outlet.write(payload)
+            if note and outlet.reads_notes:
+                outlet.write(NOTE + note, payload)
+            else:
+                outlet.write(payload)
             self._stats.sent += 1
 
     def _drop_stale(self) -> None:

@@ -43,8 +43,8 @@ class TcpTransport:
     """A `runtime.transport.Transport` over TCP.
 
     `certificate_names` maps nodes to the DNS names in their certificates, if those differ from `node1.<cluster>` and so
-    on. `greetings` returns the notes to send first on each outgoing connection. The constructor may raise
-    `TlsFilesError`.
+    on. `greetings` returns the notes to send first on each outgoing connection. `established` is called for each new
+    connection, with the peer and whether it has the lease layer. The constructor may raise `TlsFilesError`.
     """
 
     def __init__(
@@ -61,7 +61,9 @@ class TcpTransport:
         noted: Noted = lambda _, __: None,
         met: PeerRegistry | None = None,
         greetings: Callable[[], tuple[bytes, ...]] = tuple,
+        established: Callable[[Name, bool], None] = lambda _, __: None,
     ) -> None:
+        self._established = established
         self.cluster = cluster
         self._received = received
         self._broken = broken
@@ -155,15 +157,15 @@ class TcpTransport:
                 connection.abort()
             await _wait_until_closed(connections, self._limits.closing_seconds)
 
-    def send(self, to: Name, payload: bytes) -> None:
-        """See `Transport`."""
+    def send(self, to: Name, payload: bytes, note: bytes = b"") -> None:
+        """See `Transport`. A `note` is sent just before the payload, or is lost."""
         link = self._links.get(to)
         if link is None:
             raise ValueError(f"{to} is not a peer of {self.cluster.me}")
         if self._closed:
             self._stats.dropped[DropReason.CLOSED] += 1
         elif 0 < len(payload) <= self._limits.frame_bytes:
-            link.send(payload)
+            link.send(payload, note)
         else:
             self._stats.dropped[DropReason.TOO_LARGE] += 1
             self._notices.log(
@@ -178,8 +180,12 @@ class TcpTransport:
     def note(self, text: bytes) -> None:
         """Send a note to every connected peer that supports notes."""
         for link in self._links.values():
-            if link.outlet is not None and link.outlet.writable and link.outlet.reads_notes:
-                link.outlet.write(NOTE + text)
+            link.send_note(text)
+
+    def send_note(self, to: Name, text: bytes) -> None:
+        """Send a note to one node, if it is a connected peer that supports notes."""
+        if to in self._links:
+            self._links[to].send_note(text)
 
     def writes_no_notes(self, peer: Name) -> bool:
         """Return whether `peer` is connected but too old to send notes, so that its silence means nothing."""
@@ -255,6 +261,7 @@ class TcpTransport:
                 previous.abort()
             if link is not None:
                 link.wanted.set()
+        self._established(peer, connection.has_layers)
 
     def on_payload(self, connection: Connection, payload: bytes) -> None:
         """See `connection.Owner`."""

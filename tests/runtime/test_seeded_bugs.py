@@ -25,16 +25,16 @@ from tests.runtime.simulation import test_cluster
 
 def send_before_store(patch: pytest.MonkeyPatch) -> None:
     """What is stored is stored after the messages have left."""
-    store, do = Replica._store, Replica._do
+    store, do = Replica._store, Replica._apply_effects
     waiting: list[tuple[Any, Any]] = []
     patch.setattr(Replica, "_store", lambda self, before, after: waiting.append((before, after)))
 
-    def late(self: Replica, *rest: Any) -> Any:
-        sent = do(self, *rest)
+    def late(self: Replica, *rest: Any, **options: Any) -> Any:
+        sent = do(self, *rest, **options)
         store(self, *waiting.pop())
         return sent
 
-    patch.setattr(Replica, "_do", late)
+    patch.setattr(Replica, "_apply_effects", late)
 
 
 def same_duration_again(patch: pytest.MonkeyPatch) -> None:

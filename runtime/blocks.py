@@ -1,0 +1,94 @@
+"""Track the leadership blocks that are running on a node, and report those that end too late."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from oneleader.runtime.lease.layer import MAX_EXTENSION_SECONDS
+from oneleader.runtime.process import Name
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.time_format import format_duration
+
+log = logging.getLogger("oneleader")
+
+
+@dataclass(eq=False)
+class _Block:
+    token: int
+    deadline: asyncio.TimerHandle | None = None
+    """When the block has to have ended. None while the node still leads with its token."""
+    has_overrun: bool = False
+
+
+class RunningBlocks:
+    """The blocks of one node. While one is running, the lease layer does not release its session."""
+
+    def __init__(self, me: Name, replica: Replica) -> None:
+        self.overruns = 0
+        """The number of blocks that took longer to end than the setting `cleanup` allows."""
+        self.shutdown_seconds = MAX_EXTENSION_SECONDS
+        """For how long a node that is closing waits for its blocks, unless `cleanup` is longer."""
+        self._me, self._replica = me, replica
+        self._loop = asyncio.get_running_loop()
+        self._blocks: set[_Block] = set()
+        self._none_running = asyncio.Event()
+        self._none_running.set()
+
+    def __len__(self) -> int:
+        return len(self._blocks)
+
+    @contextlib.contextmanager
+    def track(self, token: int) -> Iterator[None]:
+        """Treat the `with` block as the work of the leader with `token`, which the node must be at present."""
+        block, lease = _Block(token), self._replica.lease
+        with contextlib.ExitStack() as stack:
+            if lease is not None:
+                stack.callback(lease.begin_block())
+            self._blocks.add(block)
+            self._none_running.clear()
+            stack.callback(self._end, block)
+            yield
+
+    def start_cleanup(self, token: int | None, lost_at: float) -> None:
+        """Start the cleanup time, at `lost_at`, of the blocks that run with another token than the node's `token`."""
+        lease = self._replica.lease
+        if lease is None or lease.terms is None:
+            return
+        for block in self._blocks:
+            if block.token != token and block.deadline is None:
+                cleanup = lease.terms.cleanup
+                block.deadline = self._loop.call_at(lost_at + cleanup, self._report_overrun, block, cleanup)
+
+    async def wait_until_ended(self) -> None:
+        """Wait for the blocks of a node that is closing, for at least their cleanup time."""
+        lease = self._replica.lease
+        if lease is not None and lease.terms is not None:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(max(lease.terms.cleanup, self.shutdown_seconds)):
+                    await self._none_running.wait()
+
+    def _end(self, block: _Block) -> None:
+        self._blocks.remove(block)
+        if not self._blocks:
+            self._none_running.set()
+        lease = self._replica.lease
+        if block.deadline is not None and lease is not None and lease.terms is not None:
+            block.deadline.cancel()
+            if self._loop.time() > block.deadline.when():  # A blocked loop runs no timer.
+                self._report_overrun(block, lease.terms.cleanup)
+
+    def _report_overrun(self, block: _Block, cleanup: float) -> None:
+        if not block.has_overrun:
+            block.has_overrun = True
+            self.overruns += 1
+            log.warning(
+                "%s: the leadership block with token %d did not end within %s of the loss of leadership, so it can "
+                "overlap with the next leader. Make it end sooner, or raise the setting `cleanup`",
+                self._me,
+                block.token,
+                format_duration(cleanup),
+            )

@@ -1,0 +1,38 @@
+"""Warn when the event loop is blocked for long enough to cost a node its leadership."""
+
+from __future__ import annotations
+
+import logging
+import time
+
+from oneleader.runtime.process import Name
+from oneleader.runtime.time_format import format_duration
+
+log = logging.getLogger("oneleader")
+
+WARNING_INTERVAL_SECONDS = 60.0
+
+
+class StallWarning:
+    """Counts the stalls of a node's event loop that last at least half of `timeout`, and logs one per minute."""
+
+    def __init__(self, me: Name, timeout: float) -> None:
+        self.count = 0
+        self._me, self._timeout = me, timeout
+        self._warned_at = float("-inf")
+
+    def record_delay(self, seconds: float) -> None:
+        """Record that the loop ran a timer `seconds` late."""
+        if seconds < self._timeout / 2:
+            return
+        self.count += 1
+        if (now := time.monotonic()) - self._warned_at >= WARNING_INTERVAL_SECONDS:
+            self._warned_at = now
+            log.warning(
+                "the event loop of %s was blocked for at least %s, and a leader that is silent for %s is replaced. "
+                "Move blocking calls to a thread with `asyncio.to_thread`, or use `Election`, which runs the node in "
+                "its own thread. If the whole process was paused or short of CPU time, raise the timeouts",
+                self._me,
+                format_duration(seconds),
+                format_duration(self._timeout),
+            )

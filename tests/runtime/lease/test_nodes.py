@@ -1,0 +1,196 @@
+"""One leader at a time on real nodes, for each way to lead and to stop leading."""
+
+import asyncio
+import contextlib
+import logging
+import threading
+import time
+
+import pytest
+
+from oneleader import Election, Node
+from oneleader.runtime.lease import layer
+from oneleader.runtime.metrics import metrics_of
+from tests.runtime.lease.cluster_support import Cluster, open_cluster
+from tests.support.waiting import eventually, eventually_async
+
+LONG_CLEANUP = "60 s"
+"""With this setting, a successor can act during a test only if the promises to its predecessor are released."""
+
+
+def has_won(nodes, above):
+    return any((node.replica.token or 0) > above for node in nodes)
+
+
+@pytest.mark.parametrize("way", ["transfer", "resign", "shutdown"])
+def test_successor_acts_as_soon_as_the_old_block_has_ended(way, tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup=LONG_CLEANUP) as cluster:
+            await cluster.start_all()
+            await eventually_async(lambda: cluster.events)
+            name, token = await cluster.wait_for_leader()
+            cluster.may_end[name] = False
+            stopping = asyncio.create_task(cluster.stop(name) if way == "shutdown" else asyncio.sleep(0))
+            if way == "transfer":
+                await cluster.nodes[name].transfer()
+            elif way == "resign":
+                cluster.nodes[name].resign()
+            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            await asyncio.sleep(0.2)
+            assert [node.token() for node in cluster.nodes.values() if node.token()] == []
+            cluster.may_end[name] = True
+            await stopping
+            async with asyncio.timeout(30):
+                await cluster.wait_for_leader(above=token)
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_block_that_overruns_is_counted_and_still_holds_off_a_reachable_successor(tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(layer, "MAX_EXTENSION_SECONDS", 120.0)
+
+    async def main():
+        timers = {"election": "1 s .. 1.2 s", "heartbeat": "30 ms"}
+        async with open_cluster(tmp_path, cleanup="0 ms", timers=timers) as cluster:
+            await cluster.start_all()
+            await eventually_async(lambda: cluster.events)
+            name, token = await cluster.wait_for_leader()
+            cluster.may_end[name] = False
+            await cluster.nodes[name].transfer()
+            await asyncio.sleep(1.3 * cluster.nodes[name].settings.lease_terms.promise)
+            cluster.may_end[name] = True
+            await cluster.wait_for_leader(above=token)
+            cluster.assert_blocks_took_turns()
+            assert b"oneleader_cleanup_overruns_total 1.0" in metrics_of(cluster.nodes[name])
+
+    asyncio.run(main())
+    assert any("`cleanup`" in record.message for record in caplog.records if record.levelno == logging.WARNING)
+
+
+def test_block_that_never_ends_does_not_stop_the_cluster(tmp_path, monkeypatch):
+    monkeypatch.setattr(layer, "MAX_EXTENSION_SECONDS", 0.1)
+
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            await eventually_async(lambda: cluster.events)
+            name, token = await cluster.wait_for_leader()
+            cluster.may_end[name] = False
+            cluster.nodes[name].resign()
+            await cluster.wait_for_leader(above=token)
+            assert cluster.nodes[name].blocks.overruns == 1
+
+    asyncio.run(main())
+
+
+def crash(node):
+    """Stop a node as SIGKILL would, so that it neither releases its grants nor stores its promise."""
+    node.replica.lease.close()
+    node.replica.close()
+
+
+def test_restarted_leader_releases_its_earlier_grants(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup=LONG_CLEANUP) as cluster:
+            await cluster.start_all()
+            name, token = await cluster.wait_for_leader()
+            await eventually_async(lambda: all(node.replica.counts.steps["receive"] for node in cluster.nodes.values()))
+            crash(cluster.nodes[name])
+            await cluster.stop(name)
+            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            await asyncio.sleep(0.2)
+            assert [node.token() for node in cluster.nodes.values()] == [None, None]
+            await cluster.start(name)
+            async with asyncio.timeout(30):
+                await cluster.wait_for_leader(above=token)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("has_crashed", [False, True])
+def test_node_waits_for_a_whole_promise_only_after_a_crash(has_crashed, tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1, cleanup=LONG_CLEANUP) as cluster:
+            await cluster.start_all()
+            _, token = await cluster.wait_for_leader()
+            if has_crashed:
+                crash(cluster.nodes["node1"])
+            await cluster.stop("node1")
+            await cluster.start("node1", cleanup="0 ms")
+            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            await asyncio.sleep(0.1)
+            if has_crashed:
+                assert cluster.nodes["node1"].token() is None
+            else:
+                await asyncio.wait_for(cluster.wait_for_leader(above=token), 30)
+
+    asyncio.run(main())
+
+
+def test_heartbeats_write_nothing_to_disk(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, timers={"election": "2 s .. 2.5 s", "heartbeat": "10 ms"}) as cluster:
+            await cluster.start_all()
+            name, _ = await cluster.wait_for_leader()
+            acks = cluster.nodes[name].replica.counts.received
+            await eventually_async(lambda: acks["heartbeat_ack"] > 20)
+            before = [path.stat().st_mtime_ns for path in sorted(tmp_path.glob("*.state"))]
+            await eventually_async(lambda: acks["heartbeat_ack"] > 60)
+            assert [path.stat().st_mtime_ns for path in sorted(tmp_path.glob("*.state"))] == before
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("way", ["resign", "close"])
+def test_successor_waits_for_a_thread_to_leave_its_block(way, tmp_path):
+    config = Cluster(tmp_path, cleanup=LONG_CLEANUP).config
+    with contextlib.ExitStack() as stack:
+        elections = [stack.enter_context(Election(config, node=name)) for name in config["members"]]
+        leader = eventually(lambda: next((election for election in elections if election.token()), None))
+        others = [election for election in elections if election is not leader]
+        stop = threading.Thread(target=leader.close if way == "close" else lambda: leader.call(Node.resign))
+        with leader.leadership() as leading:
+            stop.start()
+            assert not leading.wait(60)
+            eventually(lambda: has_won([other.call(lambda node: node) for other in others], leading.token))
+            time.sleep(0.2)
+            assert [other.token() for other in others] == [None, None]
+        stop.join()
+        assert eventually(lambda: max(election.token() or 0 for election in elections) or None) > leading.token
+
+
+def test_election_can_be_closed_from_its_own_block(tmp_path):
+    with Election(Cluster(tmp_path, 1).config, node="node1") as election, election.leadership() as leading:
+        election.close()
+        assert not leading.leads()
+
+
+def test_status_says_why_the_guarantee_is_not_in_force(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await asyncio.gather(cluster.start("node1"), cluster.start("node2"))
+            node = cluster.nodes["node1"]
+            await eventually_async(lambda: "node3" in node.status().exclusive.reason)
+            await cluster.start("node3", exclusive=False)
+            await eventually_async(lambda: "exclusive = true" in node.status().exclusive.reason)
+            assert (node.status().exclusive.enabled, node.status().exclusive.in_force) == (True, False)
+            assert not cluster.nodes["node3"].status().exclusive.enabled
+            await cluster.stop("node3")
+            await cluster.start("node3")
+            await eventually_async(lambda: all(node.status().exclusive.in_force for node in cluster.nodes.values()))
+            assert b"oneleader_exclusive 1.0" in metrics_of(node)
+
+    asyncio.run(main())
+
+
+def test_fast_failover_is_available_without_the_guarantee(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup=LONG_CLEANUP, exclusive=False) as cluster:
+            await cluster.start_all()
+            name, token = await cluster.wait_for_leader()
+            crash(cluster.nodes[name])
+            await cluster.stop(name)
+            await asyncio.wait_for(cluster.wait_for_leader(above=token), 30)
+
+    asyncio.run(main())
