@@ -37,6 +37,7 @@ from oneleader.tools.simulate.world import FAULTS, OldVersion, World, explain_un
 
 EXIT_VIOLATED = 1
 PACKAGE, RUNTIME = "simulated", "oneleader.runtime"
+MAX_CLEANUP_SECONDS = 3600.0
 SPARE_NODES = 2
 """The default number of nodes that may join, in addition to those in the spec's check."""
 DEFAULT_FAULT_PROBABILITY = 0.02
@@ -45,7 +46,7 @@ DEFAULT_FAULT_PROBABILITY = 0.02
 
 WORLDLY = {
     *("within", "seconds", "faults", "upgrades", "every", "lasting", "asks"),
-    *("delay", "loss", "duplication", "late", "store", "drift"),
+    *("delay", "loss", "duplication", "late", "store", "drift", "cleanup"),
 }
 """The options that affect a run, and that are therefore needed to reproduce it."""
 
@@ -113,6 +114,7 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
     try:
         shortest_delay, longest_delay = parse_duration_range(request.delay, "--delay")
         store = parse_duration_range(request.store, "--store")
+        cleanup = parse_duration_range(request.cleanup, "--cleanup")
         times = [
             parse_duration_range(getattr(request, option), f"--{option}") for option in ("every", "lasting", "asks")
         ]
@@ -121,6 +123,8 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
     for option, (shortest, longest) in zip(("every", "lasting", "asks"), times, strict=True):
         if shortest <= 0 or shortest != longest:
             fail(f"--{option}: expected a single duration greater than 0")
+    if cleanup[0] != cleanup[1] or cleanup[0] > MAX_CLEANUP_SECONDS:
+        fail(f"--cleanup: expected a single duration of at most {MAX_CLEANUP_SECONDS:g} s")
     default_loss = DEFAULT_FAULT_PROBABILITY if network.loss else 0.0
     default_duplication = DEFAULT_FAULT_PROBABILITY if network.duplication else 0.0
     link = Link(
@@ -139,7 +143,8 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
     if "members" in faults and request.within is None and founders is None:
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
-    return World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
+    world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
+    return replace(world, cleanup=cleanup[0])
 
 
 def _parse_faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...], *, upgrades: bool) -> tuple[str, ...]:
@@ -213,6 +218,8 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
         if protocol.leader is not None and not total.elections:
             lines.append("  no leader was ever elected: either elections do not work, or they need a larger --seconds")
         lines.append(f"  all {total.steps:,} steps conform to the spec, and no checked property was violated")
+        if total.blocks:
+            lines.append(f"  none of {total.blocks:,} leadership blocks overlapped another, except during a pause")
         if skipped := list_skipped_properties(protocol, world):
             reason = "they concern time or messages in flight, or exclude some faults"
             reason = reason if world.before is None else "they describe one spec, and this cluster runs two"

@@ -151,7 +151,7 @@ class Cluster:
 
         def received(sender: Name, payload: bytes) -> None:
             if member.replica is replica:
-                member.loop.happens(lambda: member.replica is replica and _deliver(replica, sender, payload))
+                member.loop.happens(lambda: _deliver(replica, sender, payload) if member.replica is replica else None)
 
         self.network.receivers[name] = received
         member.loop.died = lambda: self.kill(name)

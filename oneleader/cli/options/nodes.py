@@ -255,8 +255,9 @@ class SimulateOptions:
         str | None,
         Option(
             "Inject these faults: kill, power (power failure), full (full disk), wipe (empty disk), pause, cut "
-            "(one-way link failure), partition, members (membership change), upgrade, lie (a disk loses an "
-            "acknowledged write), or none.",
+            "(one-way link failure), partition, refuse (connections to a live node are refused), timers (a node "
+            "restarts with other timers), members (membership change), upgrade, lie (a disk loses an acknowledged "
+            "write), or none.",
             metavar="LIST",
             shown="the faults that the spec allows",
         ),
@@ -301,6 +302,9 @@ class SimulateOptions:
         float,
         Option("Set the largest clock drift as a fraction; 0.001 is one millisecond per second.", metavar="FRACTION"),
     ] = 0.0
+    cleanup: Annotated[str, Option("Set the longest time that a leadership block takes to end.", metavar="TIME")] = (
+        "100 ms"
+    )
     timers: Timers = ()
     jobs: Jobs = None
     on: On = None

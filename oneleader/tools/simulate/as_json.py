@@ -62,7 +62,7 @@ class WrongPart(Part):
     reason: str
     property: Annotated[
         str | None,
-        with_description("The violated property; null if the failure is a step that the spec does not allow."),
+        with_description("The violated property; null for overlapping blocks or a step that the spec forbids."),
     ]
     drawn: Annotated[Count, with_description("The number of faults and requests in the run before it was shrunk.")]
     schedule: Annotated[list[HappeningPart], with_description("The faults and requests of the shrunk run.")]
@@ -102,6 +102,10 @@ class SimulatedFile(Part):
         Count, with_description("The number of times that a process restarted with a different spec.")
     ]
     steps: Annotated[Count, with_description("The number of steps that were validated against the spec.")]
+    blocks: Annotated[
+        Count,
+        with_description("The number of leadership blocks that were checked for overlap; 0 without the lease layer."),
+    ]
     not_judged: Annotated[
         list[str],
         with_description("Properties that the simulator cannot evaluate, such as those about messages in flight."),
@@ -121,6 +125,7 @@ def sum_statistics(counted: Sequence[RunStatistics]) -> RunStatistics:
         sum(stats.seconds for stats in counted),
         changed=sum(stats.changed for stats in counted),
         upgraded=sum(stats.upgraded for stats in counted),
+        blocks=sum(stats.blocks for stats in counted),
     )
 
 
@@ -162,6 +167,7 @@ def simulation_to_json(
             changes_of_members=total.changed,
             changes_of_spec=total.upgraded,
             steps=total.steps,
+            blocks=total.blocks,
             not_judged=list(list_skipped_properties(protocol, world)),
             not_decided=[*list_skipped_properties(protocol, world), *list_non_safety_properties(protocol)],
             wrong=None if wrong is None else _convert_failure(wrong),

@@ -20,7 +20,13 @@ from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unch
 from oneleader.runtime.membership import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
 from oneleader.runtime.replica import Took
-from oneleader.runtime.simulation.cluster import Cluster, ImpossibleStepError, TwoLeadersError, cluster_of
+from oneleader.runtime.simulation.cluster import (
+    Cluster,
+    ImpossibleStepError,
+    LeaseSettings,
+    TwoLeadersError,
+    cluster_of,
+)
 from oneleader.runtime.simulation.record import Lines
 from oneleader.runtime.simulation.schedule import RECOVERY_EVENTS, Schedule, inject_fault, shrink_schedule
 from oneleader.spec.protocol import Protocol
@@ -51,6 +57,8 @@ class RunStatistics:
     """The number of times that a leader added or removed a member."""
     upgraded: int = 0
     """The number of times that a process restarted with a different spec."""
+    blocks: int = 0
+    """The number of leadership blocks that were checked for overlap."""
 
 
 @dataclass(frozen=True)
@@ -123,6 +131,7 @@ def run(
         problem is not None,
         changed,
         upgraded,
+        len(cluster.block_log.blocks),
     )
     return Run(counted, watch, problem)
 
@@ -189,6 +198,8 @@ def _build_cluster(
     changing: UpgradeSetup | None,
 ) -> Cluster:
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, world.sizes, strict=True)}
+    deployed = (*processes.values(), *(() if changing is None else changing.old.values()))
+    is_guaranteed = not any(process.confirmation is not None and process.confirmation.unmet for process in deployed)
     return cluster_of(
         processes if changing is None else changing.old,
         sizes,
@@ -202,6 +213,7 @@ def _build_cluster(
         started=False,
         founders=world.founders,
         others=None if changing is None else processes,
+        lease=LeaseSettings(world.cleanup, world.drift, runs_blocks=is_guaranteed),
     )
 
 

@@ -10,6 +10,7 @@ from typing import Any
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
+from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS
 from oneleader.runtime.membership import ADD, REMOVE
 from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.schedule import DEADLY, Fault, Schedule, generate_faults, generate_requests
@@ -29,13 +30,15 @@ FAULTS = {
     "pause": (Fault.PAUSE,),
     "cut": (Fault.CUT,),
     "partition": (Fault.SEPARATE,),
+    "refuse": (Fault.REFUSE,),
+    "timers": (Fault.CHANGE_TIMERS,),
     "members": (Fault.CHANGE_MEMBER, Fault.REPLACE),
     "upgrade": (Fault.CHANGE_SPEC,),
 }
 """The faults by their names on the command line."""
 NOT_BY_DEFAULT = {"lie"}
 """Faults that no spec models. They show how a protocol behaves if disks lose acknowledged writes."""
-RESTARTING = {"kill", "power", "full", "lie"}
+RESTARTING = {"kill", "power", "full", "lie", "timers"}
 
 
 @dataclass(frozen=True)
@@ -58,6 +61,7 @@ class World:
         asks: The time between application requests.
         store: The minimum and maximum duration of a disk write.
         drift: The maximum clock drift, as a fraction.
+        cleanup: The longest time that a leadership block takes to end, which is also the nodes' setting `cleanup`.
     """
 
     sizes: tuple[int, ...]
@@ -73,6 +77,7 @@ class World:
     founders: int | None = None
     """The number of initial members if membership can change. None means all nodes."""
     before: OldVersion | None = None
+    cleanup: float = DEFAULT_CLEANUP_SECONDS
 
 
 def explain_unsupported_fault(
@@ -89,6 +94,9 @@ def explain_unsupported_fault(
             "the spec has fixed membership; membership changes need a single process type, `founders`, and the "
             "inputs `add` and `remove`"
         )
+    is_confirmed = protocol.leader is not None and protocol.leader.confirmed_by is not None
+    if word in {"refuse", "timers"} and (protocol.timed or not is_confirmed):
+        return "it needs a spec that has `confirmed by` and does not model time"
     kinds = {fault.kind for fault in protocol.faults}
     if word in RESTARTING and not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
         return "the spec declares neither the `restart` nor the `crash` fault"
@@ -96,7 +104,7 @@ def explain_unsupported_fault(
         return "the spec does not declare the `disk loss` fault"
     if word in RESTARTING | {"wipe", "cut", "partition", "members", "upgrade"} and not protocol.network.loss:
         return "this fault drops messages in flight, but the spec's network does not allow message loss"
-    if word in {"cut", "partition"} and sum(sizes) < 2:
+    if word in {"cut", "partition", "refuse"} and sum(sizes) < 2:
         return "a single process has no links to cut"
     return None
 
