@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import msgspec
 
@@ -109,6 +109,8 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """The time that a leadership block may take to end after leadership is lost, 100 ms by default."""
     clock_drift: str | int | float | None = None
     """How much any node's clock may run fast or slow, `1 %` by default."""
+    tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] = 0
+    """A number that every later fencing token exceeds, for starting over after too many disks were lost."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
@@ -314,6 +316,8 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     me = names.get(config.node) or parse_name(config.node, kinds, "node")
     if config.http is not None:
         _parse_address(config.http, "http")
+    if config.tokens_above and kinds[me.kind].rejoining is None:
+        raise ConfigError(f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting")
     if config.coordination is not None:
         return _validate_client_config(config, config.coordination, me, kinds)
     if config.lock is not None:
@@ -377,8 +381,8 @@ def _parse_lease_terms(
         return None
     if config.exclusive and process.confirmation.unmet:
         raise ConfigError(
-            f"exclusive: {process.protocol} cannot guarantee one leader at a time, because it does not meet an "
-            f"obligation of the lease layer: {process.confirmation.unmet}. Correct the spec, or remove `exclusive`"
+            f"exclusive: {process.protocol} cannot guarantee one leader at a time, because it is not proved that "
+            f"{process.confirmation.unmet}. Correct the spec, or remove `exclusive`"
         )
     return parse_lease_terms(timers[process.confirmation.within].shortest, config.cleanup, config.clock_drift)
 

@@ -14,7 +14,7 @@ from oneleader.runtime.coordination.urls import redact
 from oneleader.runtime.node import tls_files
 from oneleader.runtime.process import Process
 from oneleader.runtime.sqlite_version import UnsupportedSQLiteError, require_supported_sqlite
-from oneleader.runtime.state_file import check_state
+from oneleader.runtime.state_file import can_rejoin, check_state
 from oneleader.runtime.storage import ForeignStateError, StorageError
 from oneleader.runtime.time_format import format_timestamp
 from oneleader.runtime.transport.addresses import Address, parse_address
@@ -63,6 +63,8 @@ def _check_state(settings: Settings, process: Process[Any, Any]) -> Finding:
         return Finding(f"state: {problem}", BAD_CONFIG)
     except (StorageError, OSError) as problem:
         return Finding(f"state: {problem}", FAILED)
+    if can_rejoin(settings, process):
+        return Finding(f"{location.said}; no state yet: the node starts as a new one, or rejoins if it has run before")
     return Finding(f"{location.said}; no state yet: the node starts empty, which is safe only for a new node")
 
 

@@ -104,6 +104,8 @@ def read_environment(keys: Collection[str]) -> tuple[dict[str, Any], list[str]]:
 def _parse_value(key: str, text: str) -> object:
     if key in ("members", "founders", "wanted-members"):
         return _split(text)
+    if key == "tokens-above" and re.fullmatch("[0-9]{1,20}", text):
+        return int(text)
     return BOOLEANS.get(text.lower(), text) if key in ("insecure", "hints", "exclusive") else text
 
 

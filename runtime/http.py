@@ -117,14 +117,17 @@ def _build_response(head: bytes, handlers: dict[str, Callable[[], Answer]], keep
 def _check_health(node: Node) -> Answer:
     """Answer the liveness probe. A follower is as healthy as a leader.
 
-    Problems that a restart would not fix are reported, but with status 200. These are a hanging disk, and an
-    application that keeps doing a leader's work after losing leadership (unless it exits the process itself).
+    Problems that a restart would not fix are reported, but with status 200. These are a hanging disk, waiting to
+    rejoin, and an application that keeps doing a leader's work after losing leadership.
     """
     if (failure := node.explain_failure()) is not None:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{failure}\n".encode()
     if node.replica.away:
         return HTTPStatus.OK, "text/plain", b"ok, but the disk is not responding, so the node is not participating\n"
-    if node.status().overdue:
+    status = node.status()
+    if status.rejoining is not None:
+        return HTTPStatus.OK, "text/plain", f"ok, but {status.rejoining.reason}\n".encode()
+    if status.overdue:
         return HTTPStatus.OK, "text/plain", b"ok, but a leadership block is still running after leadership was lost\n"
     return HTTPStatus.OK, "text/plain", b"ok\n"
 
@@ -139,6 +142,8 @@ def _check_readiness(node: Node) -> Answer:
         return _check_health(node)
     if node.replica.away:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", b"the disk is not responding\n"
+    if (rejoining := node.status().rejoining) is not None:
+        return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{rejoining.reason}\n".encode()
     leader, unsure = node.telling.leader(), node.telling.explain_uncertainty()
     if leader is not None:
         return HTTPStatus.OK, "text/plain", f"{leader.node} is the leader\n".encode()

@@ -31,11 +31,13 @@ from oneleader.runtime.counters import LeadershipTime
 from oneleader.runtime.disk_watch import TEST_INTERVAL_SECONDS, watch_disk
 from oneleader.runtime.given import bind_given
 from oneleader.runtime.leader_announcer import LeaderAnnouncer
-from oneleader.runtime.lease.mode import Exclusivity
+from oneleader.runtime.lease.mode import ExclusiveMode, Exclusivity
 from oneleader.runtime.membership import MembershipManager, lets_members_change, restore_addresses
 from oneleader.runtime.peer_registry import StateReplacedError
 from oneleader.runtime.process import Name, Process
-from oneleader.runtime.replica import Took
+from oneleader.runtime.rejoin.rejoiner import Rejoiner
+from oneleader.runtime.replica import Replica, Took
+from oneleader.runtime.stall_warning import StallWarning
 from oneleader.runtime.state_display import display_state
 from oneleader.runtime.state_file import open_state
 from oneleader.runtime.status import Status as Status
@@ -71,13 +73,22 @@ class NodeFailedError(Exception):
 class Node:
     """A running node. Create it with `open_node`, and use it only from the event loop that opened it."""
 
-    def __init__(self, settings: Settings, wiring: Wiring, failed: asyncio.Future[None]) -> None:
+    def __init__(
+        self,
+        settings: Settings,
+        replica: Replica,
+        transport: TcpTransport | CoordinationTransport,
+        failed: asyncio.Future[None],
+    ) -> None:
         self.settings = settings
-        self.replica = replica = wiring.replica
-        self.transport = transport = wiring.transport
-        self.stalls = wiring.stalls
+        self.replica = replica
+        self.transport = transport
         self.blocks = RunningBlocks(settings.me, replica)
-        self.mode = wiring.mode
+        self.stalls = StallWarning(settings.me, replica.process)
+        self.mode: ExclusiveMode | None = None
+        """Whether the node leads only with grants. None if it has no lease layer."""
+        self.rejoiner: Rejoiner | None = None
+        """None if the spec does not allow rejoining."""
         self._loop = asyncio.get_running_loop()
         self.withdrawal = Withdrawal(settings.me, replica, self.blocks, lambda: self._loop.call_soon(self.look))
         self._started_at = time.monotonic()
@@ -126,11 +137,12 @@ class Node:
         """
         self.withdrawal.watch_current_task()
         while True:
-            await self.wait_for_token()
+            while self.token() is None:
+                await self.changed()
             term = Term(self, ends_process_after)
             yield term
             while self.token() == term.token:  # the term was kept, or other blocks use it: wait for the next one
-                await self._wait_as_candidate()
+                await self.changed()
 
     def on_change(self, callback: Changed) -> None:
         """Register a callback for when this node gains leadership, loses it, or gets a new token.
@@ -243,6 +255,7 @@ class Node:
             len(self._overdue),
             self.transport.certificate,
             exclusive=self.describe_exclusivity(),
+            rejoining=None if self.rejoiner is None else self.rejoiner.describe(),
         )
 
     def explain_failure(self) -> str | None:
@@ -302,28 +315,21 @@ class Node:
     # Internal API used by `Term`
 
     async def changed(self) -> None:
-        """Wait until leadership may have changed. Raise `NodeFailedError` if the node has failed."""
+        """Wait until leadership may have changed. Raise `NodeFailedError` if the node has failed.
+
+        The caller is taken to be ready for the leader's work.
+        """
         if self._failed.done():
             self._failed.result()
         waiting: asyncio.Future[Any] = asyncio.ensure_future(self._changed.wait())
         futures: set[asyncio.Future[Any]] = {waiting, self._failed}
         try:
-            await asyncio.wait(futures, return_when=asyncio.FIRST_COMPLETED)
+            with self.withdrawal.record_waiting():
+                await asyncio.wait(futures, return_when=asyncio.FIRST_COMPLETED)
         finally:
             waiting.cancel()
         if self._failed.done():
             self._failed.result()
-
-    async def wait_for_token(self) -> int:
-        """Wait until this node is the leader, and return its token."""
-        while (token := self.token()) is None:
-            await self._wait_as_candidate()
-        return token
-
-    async def _wait_as_candidate(self) -> None:
-        """Wait for a change on behalf of an application that is ready to lead."""
-        with self.withdrawal.record_waiting():
-            await self.changed()
 
     def report_exception(self, error: BaseException) -> None:
         """Report an exception that ended a leadership block."""
@@ -496,7 +502,8 @@ async def open_node(
         everyone = settings.everyone
         wiring = Wiring(settings, process, everyone, store, service, record, fail)
         replica, transport = wiring.replica, wiring.transport
-        wiring.node = node = Node(settings, wiring, failed)
+        wiring.node = node = Node(settings, replica, transport, failed)
+        node.mode, node.rejoiner = wiring.mode, wiring.rejoiner
         if isinstance(transport, TcpTransport) and lets_members_change(process):
             node.electorate = MembershipManager(
                 settings, replica, transport, store, known_addresses, everyone, transport.note, lambda: _hand_over(node)
@@ -510,6 +517,8 @@ async def open_node(
             if isinstance(transport, TcpTransport):
                 await wiring.registry.wait_for_recognition(transport)
             replica.start()
+            if wiring.rejoiner is not None:
+                wiring.rejoiner.start()
             wiring.registry.begin()
             yield node
         finally:

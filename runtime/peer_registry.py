@@ -3,7 +3,8 @@
 A state file is identified by its *birth*, the time at which it was created. A node announces its birth when it
 connects. A node writes a peer's birth to disk, and tells all other nodes, before it handles that peer's first protocol
 message, or when it connects to a peer that has already made a promise. A node that knows a peer by a different birth
-rejects it. The peer then stays out of elections, because it has forgotten its promises.
+ignores it, because the peer has forgotten its promises. The peer then rejoins under a new birth (see `runtime.rejoin`)
+or, if its spec does not allow that, stays out of elections.
 
 A node with an empty state concludes that it is new when every peer has either answered or failed to answer, and none of
 them knows it. Peers that are new themselves may answer too. This suffices because a promise, such as a vote, only
@@ -34,6 +35,8 @@ from oneleader.runtime.transport import MalformedPayloadError, Received
 
 ROW: Final = "states met"
 """The name of the stored field. It cannot clash with a protocol field, because those contain no spaces."""
+CONFIRMATION_ROW: Final = "births confirmed"
+"""An empty field that is written along with `ROW` once a birth has been confirmed."""
 UNRECORDED_BIRTH: Final = 0
 """The birth of state files that were created before births were recorded."""
 PEER_WAIT_SECONDS = 1.0
@@ -50,6 +53,8 @@ class States(msgspec.Struct, frozen=True, array_like=True, tag="states"):
     """The birth of its own state, in nanoseconds since the Unix epoch. None if losing the state is harmless."""
     met: tuple[tuple[str, int, int], ...] = ()
     """The process type, number and birth of each known node."""
+    confirmed: tuple[tuple[str, int], ...] = ()
+    """The nodes whose births were established by rejoining, so that hearsay does not change them. Only stored."""
 
 
 STATES = msgspec.msgpack.Decoder(States)
@@ -95,7 +100,8 @@ class PeerRegistry:
     """One node's registry of its peers' births.
 
     `path` is the node's state file. `tell` sends a note to all peers. `stop` takes the node out of elections
-    permanently, and receives the reason.
+    permanently, and receives the reason. If the node can `rejoin`, that is called instead when its state is lost, with
+    the peer that knows another state and the birth of that state.
     """
 
     def __init__(
@@ -107,7 +113,9 @@ class PeerRegistry:
         path: str,
         tell: Callable[[bytes], None],
         stop: Callable[[Exception], None],
+        rejoin: Callable[[Name, int | None], None] | None = None,
     ) -> None:
+        self._rejoin = rejoin
         self._store, self._me, self._peers = store, me, frozenset(peers)
         self._path, self._tell, self._stop = path, tell, stop
         self._members_change = process.founders is not None
@@ -119,11 +127,36 @@ class PeerRegistry:
         """The birth that this node announces."""
         self.known = {Name(kind, number): birth for kind, number, birth in stored.met}
         """The births of the nodes that this node or a peer has met. Updated in place."""
+        self._confirmed = {Name(kind, number) for kind, number in stored.confirmed}
         self._is_blank = self.birth is not None and ROW in fields and not self.promises.made
         self._announced_births: dict[Name, int | None] = {}
         self._buffered: deque[tuple[Name, bytes]] | None = (
             deque(maxlen=MAX_BUFFERED_MESSAGES) if self._is_blank else None
         )
+
+    @property
+    def accepts_rejoining(self) -> bool:
+        """Whether a peer with an unknown birth may connect, so that it can rejoin."""
+        return self._rejoin is not None
+
+    # Rejoining
+
+    def change_birth(self, birth: int) -> None:
+        """Give this node's state a new birth, and announce it. May raise `StorageError`."""
+        self.birth = self._stored_birth = birth
+        self._confirmed.discard(self._me)
+        self._persist()
+        self._tell(self.greeting())
+
+    def confirm_birth(self, node: Name, birth: int) -> None:
+        """Know `node` by `birth` only, or record that all members know this node by it. May raise `StorageError`."""
+        if node != self._me:
+            self._announced_births[node] = birth
+        if node not in self._confirmed or self.known.get(node, birth) != birth:
+            if node != self._me:
+                self.known[node] = birth
+            self._confirmed.add(node)
+            self._persist()
 
     # Messages and notes from peers
 
@@ -185,7 +218,12 @@ class PeerRegistry:
         """
         if self.birth is None:
             return
-        if self._is_blank or (met is not None and met < self.birth):
+        if self._rejoin is not None:
+            # Every member has accepted a confirmed birth, so one that reports an earlier birth is out of date itself.
+            if (met is None and self._is_blank) or (met is not None and (met > self.birth or not self._is_confirmed())):
+                self._is_blank = False
+                self._rejoin(peer, met)
+        elif self._is_blank or (met is not None and met < self.birth):
             message = format_steps(
                 f"{peer} knows {self._me} by a different state file than {self._path} (created "
                 f"{format_timestamp(self.birth / 1e9)}).\n{self._me} stays out of elections, because it does not know "
@@ -196,24 +234,36 @@ class PeerRegistry:
             )
             self._stop(StateReplacedError(message))
 
+    def _is_confirmed(self) -> bool:
+        return self._me in self._confirmed
+
     def _should_record(self, node: Name) -> bool:
         """Return whether to record the birth of `node`.
 
         With dynamic membership, that applies to any other node, because its birth must be known by the time its vote
         counts here.
         """
+        if node in self._confirmed:
+            return False
         return node in self._peers or (self._members_change and node != self._me)
 
     def _record_births(self, births: Mapping[Name, int]) -> bool:
         """Record `births` and announce them. Return whether they reached the disk."""
         self.known.update(births)
         try:
-            self._store.store({ROW: msgspec.msgpack.encode(self._build_states(self._stored_birth))})
+            self._persist()
         except StorageError as error:
             self._stop(error)
             return False
         self._tell(self.greeting())
         return True
+
+    def _persist(self) -> None:
+        confirmed = tuple((node.kind, node.number) for node in sorted(self._confirmed))
+        states = msgspec.structs.replace(self._build_states(self._stored_birth), confirmed=confirmed)
+        # A backup that is older than a confirmation must be recognized, so confirmations count as promises.
+        marker = {CONFIRMATION_ROW: b""} if confirmed else {}
+        self._store.store({ROW: msgspec.msgpack.encode(states), **marker})
 
     def _build_states(self, birth: int | None) -> States:
         return States(birth, tuple((node.kind, node.number, when) for node, when in sorted(self.known.items())))
@@ -221,7 +271,7 @@ class PeerRegistry:
     # Startup
 
     async def wait_for_recognition(self, asked: PeerProber) -> None:
-        """Wait until the peers have had a chance to recognize this node, which is stopped if they do.
+        """Wait until the peers have had a chance to recognize this node, which then rejoins or is stopped.
 
         Return at once if the state is not empty. Messages that arrive in the meantime are buffered for `begin`.
         """

@@ -26,15 +26,21 @@ def format_steps(problem: str, *steps: str) -> str:
 
 
 def advise_on_lost_state(node: Name | None = None, *, members_change: bool | None = None) -> str:
-    """Return how to replace a member whose state is lost.
+    """Return how to recover a member whose state is lost.
 
-    `members_change` tells whether the spec supports membership changes, or is None if the caller does not know.
+    `members_change` tells whether the spec supports membership changes, or is None if the caller does not know. A
+    caller that knows it also knows that the node cannot rejoin.
     """
-    replace = (
-        f"If the state is lost, start a node with a new name and run `members replace {node or 'OLD'} NEW ADDRESS`."
-    )
+    replace = f"start a node with a new name and run `members replace {node or 'OLD'} NEW ADDRESS`."
+    if members_change is None:
+        advice = (
+            "If the state is lost and the spec supports rejoining, as `production` does, move the file away and "
+            f"restart the node.\nOtherwise, {replace}"
+        )
+    else:
+        advice = f"If the state is lost, {replace}"
     migrate = "" if members_change else f"With fixed members, first {MIGRATE}\n"
-    return f"{replace}\n{migrate}{KEEP_TOKENS}"
+    return f"{advice}\n{migrate}{KEEP_TOKENS}"
 
 
 def advise_on_cluster_name(configured: str, stored: str) -> str:

@@ -3,7 +3,7 @@
 The *age* of a state is the number of times that the protocol or the lease layer has written to it. A node announces
 each write before it sends any message that results from it, along with the age at which it opened its state. A peer
 that saw a greater age in an earlier run drops the node's messages and tells it so. The node then records this in its
-state and stays out of elections.
+state, and rejoins or stays out of elections.
 
 A node persists the ages of its peers with its next write and when it is closed, so elections need no extra disk write.
 A rollback goes undetected if no running peer both heard of the missing writes and still remembers them.
@@ -18,7 +18,7 @@ from typing import Final
 import msgspec
 
 from oneleader.runtime.lease import layer
-from oneleader.runtime.peer_registry import StateReplacedError, is_promise
+from oneleader.runtime.peer_registry import CONFIRMATION_ROW, StateReplacedError, is_promise
 from oneleader.runtime.process import Name
 from oneleader.runtime.recovery_advice import advise_on_lost_state, format_steps
 from oneleader.runtime.storage import DurableStore, StorageError
@@ -60,7 +60,9 @@ class Ages:
     """A `DurableStore` wrapper that counts writes and detects rollbacks.
 
     `path` is the node's state file. `birth` returns the birth of the state, or None if losing the state is harmless.
-    `tell` sends a note to all peers. `stop` takes the node out of elections permanently, and receives the reason.
+    `tell` sends a note to all peers. `stop` takes the node out of elections permanently, and receives the reason. If
+    the node can `rejoin`, that is called instead, with the peer that detected the rollback. `known_birth` returns the
+    birth by which the node knows a peer.
     """
 
     def __init__(
@@ -72,7 +74,10 @@ class Ages:
         birth: Callable[[], int | None],
         tell: Callable[[bytes], None],
         stop: Callable[[Exception], None],
+        rejoin: Callable[[Name], None] | None = None,
+        known_birth: Callable[[Name], int | None] = lambda _: None,
     ) -> None:
+        self._rejoin, self._known_birth = rejoin, known_birth
         self._store, self._me, self._path, self._run = store, me, path, run
         self._birth, self._tell, self._stop = birth, tell, stop
         self.load, self.close = store.load, store.close
@@ -84,12 +89,22 @@ class Ages:
 
     def store(self, changed: Mapping[str, bytes]) -> None:
         """Implement `DurableStore.store`. A write of a promise increments the age and announces it."""
-        if self._birth() is None or not any(is_promise(name) or name == layer.ROW for name in changed):
+        if self._birth() is None or not any(
+            is_promise(name) or name in (layer.ROW, CONFIRMATION_ROW) for name in changed
+        ):
             self._store.store(changed)
             return
         self._persist(changed, self._record.age + 1, self._record.found_by)
         for note in self.greetings():
             self._tell(note)
+
+    def set_outdated(self, found_by: Name | None) -> None:
+        """Record that the state is out of date, or with None, that it no longer is. May raise `StorageError`.
+
+        Earlier releases read this record too, so a node that is rolled back while it rejoins stays out of elections.
+        """
+        if found_by != self._record.found_by:
+            self._persist({}, self._record.age, found_by)
 
     def remember(self) -> None:
         """Persist the peers' ages if they changed since the last write, ignoring disk failures."""
@@ -139,16 +154,26 @@ class Ages:
                 self._tell(msgspec.msgpack.encode(self._rolled_back[peer]))
             return
         self._rolled_back.pop(peer, None)
-        if age.now and age.birth <= previous.birth:  # of two births, the earlier one counts
+        # Of two births, the earlier one counts, unless the peer has rejoined.
+        known = self._known_birth(peer)
+        if age.now and (age.birth <= previous.birth if known is None else age.birth == known):
             self._peer_ages[peer] = age
 
     def begin(self) -> None:
-        """Stop the node if a rollback was detected in an earlier run. Call this before the node's first step."""
+        """Act on a rollback that was detected in an earlier run. Call this before the node's first step."""
         if self._record.found_by is not None:
             self._stay_out(self._record.found_by)
 
     def _stay_out(self, found_by: Name) -> None:
-        self._stop(_describe_outdated(found_by, self._me, self._path))
+        if self._rejoin is not None:
+            self._rejoin(found_by)
+        else:
+            self._stop(_describe_outdated(found_by, self._me, self._path))
+
+
+def mark_outdated(me: Name) -> dict[str, bytes]:
+    """Return the fields that make a new state file rejoin, even if no peer remembers the node."""
+    return {ROW: msgspec.msgpack.encode(StoredAges(found_by=me))}
 
 
 def find_outdated(fields: Mapping[str, bytes], me: Name, path: str) -> StateReplacedError | None:
@@ -163,6 +188,6 @@ def _describe_outdated(found_by: Name, me: Name, path: str) -> StateReplacedErro
             f"{found_by} has seen a newer state of {me} than {path}: this is an older copy, or the disk lost "
             f"writes.\n{me} stays out of elections, because it does not know how it voted.",
             "If the file that the node last wrote still exists, put it back and restart the node.",
-            advise_on_lost_state(me),
+            advise_on_lost_state(me, members_change=False),
         )
     )

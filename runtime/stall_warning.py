@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import logging
 import time
+from typing import Any
 
-from oneleader.runtime.process import Name
+from oneleader.runtime.process import Name, Process
 from oneleader.runtime.time_format import format_duration
 
 log = logging.getLogger("oneleader")
@@ -14,11 +15,13 @@ WARNING_INTERVAL_SECONDS = 60.0
 
 
 class StallWarning:
-    """Counts the stalls of a node's event loop that last at least half of `timeout`, and logs one per minute."""
+    """Counts the stalls of a node's event loop that last at least half of its lease, and logs one per minute."""
 
-    def __init__(self, me: Name, timeout: float) -> None:
+    def __init__(self, me: Name, process: Process[Any, Any]) -> None:
         self.count = 0
-        self._me, self._timeout = me, timeout
+        self._me = me
+        timer = process.until if process.confirmation is None else process.confirmation.within
+        self._timeout = float("inf") if timer is None else process.timers[timer].shortest
         self._warned_at = float("-inf")
 
     def record_delay(self, seconds: float) -> None:

@@ -29,6 +29,12 @@ APPLICATION_ID_BYTES = slice(68, 72)
 """The position of the application ID in SQLite's file header."""
 
 
+def can_rejoin(settings: Settings, process: Process[Any, Any]) -> bool:
+    """Return whether the node can rejoin its cluster after it has lost its state."""
+    peer_kinds = {peer.kind for peer in settings.peers}
+    return process.rejoining is not None and not process.loses_disks and peer_kinds == {process.kind}
+
+
 def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, log_takeover: bool = True) -> Storage:
     """Open the state file of the configured node at `path`, creating it if it does not exist.
 
@@ -42,9 +48,10 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
     identity = Identity(process.protocol, process.spec, settings.cluster, sizes, me)
     predecessor = describe_predecessor_state(process, identity, me, settings.everyone, log_takeover=log_takeover)
     initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
+    after_loss = initial_fields | rollback_detection.mark_outdated(me) if can_rejoin(settings, process) else None
     with contextlib.ExitStack() as on_failure:
         try:
-            storage = Storage.open(path, identity, new=initial_fields, inherited=predecessor)
+            storage = Storage.open(path, identity, new=initial_fields, after_loss=after_loss, inherited=predecessor)
             on_failure.callback(storage.close)
             _decode_fields(process, storage.load())
         except (msgspec.DecodeError, KeyError) as error:
@@ -84,7 +91,7 @@ def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
         OSError: The file cannot be read or copied.
     """
     path = Path(settings.config.state).resolve()
-    if not state_exists(path):
+    if not state_exists(path, may_be_lost=can_rejoin(settings, process)):
         return False
     journal = journal_path(path)
     for needed in (path, journal if journal.exists() else path.parent):
@@ -96,7 +103,7 @@ def check_state(settings: Settings, process: Process[Any, Any]) -> bool:
                 outdated = rollback_detection.find_outdated(storage.load(), settings.me, str(path))
         except ForeignStateError as problem:
             raise ForeignStateError(str(problem).replace(str(copy), str(path))) from problem
-    if outdated is not None:
+    if outdated is not None and not can_rejoin(settings, process):
         raise ForeignStateError(str(outdated))
     return True
 

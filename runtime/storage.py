@@ -194,6 +194,7 @@ class Storage:
         *,
         create: bool = True,
         new: Mapping[str, bytes] | None = None,
+        after_loss: Mapping[str, bytes] | None = None,
         inherited: PredecessorState | None = None,
     ) -> Storage:
         """Open a state file, creating it if necessary.
@@ -205,6 +206,7 @@ class Storage:
             identity: The process that the file must belong to.
             create: Whether to create the file if it is missing.
             new: The initial fields of a newly created file.
+            after_loss: The initial fields if only the journal of an earlier file is left. By default, that is an error.
             inherited: A predecessor's state to accept as well. It is migrated, and then belongs to `identity`.
 
         Raises:
@@ -221,7 +223,11 @@ class Storage:
                     f"The directory {path.parent} for the node's state does not exist. Create it or change "
                     "the `state` path. If it existed before, check that its disk is mounted."
                 )
-            if not state_exists(path, create=create):
+            if not state_exists(path, create=create, may_be_lost=after_loss is not None):
+                if after_loss is not None and journal_path(path).exists():
+                    # An empty journal still shows that the file was lost, and SQLite replays nothing from it.
+                    os.truncate(journal_path(path), 0)
+                    new = after_loss
                 _create(path, identity, new or {})
             file_lock = lock_database(path)
         except BlockingIOError as error:
@@ -299,16 +305,17 @@ class Storage:
             raise StorageError(f"{self._unusable} It must be reopened before it can be read or written.")
 
 
-def state_exists(path: Path, *, create: bool = True) -> bool:
+def state_exists(path: Path, *, create: bool = True, may_be_lost: bool = False) -> bool:
     """Return whether a state file exists, without opening it.
 
-    Raises ForeignStateError if the file cannot be a state or only its journal is left, and StorageError if it is
-    missing and `create` is false.
+    Raises:
+        ForeignStateError: The file cannot be a state, or only its journal is left and `may_be_lost` is false.
+        StorageError: The file is missing, and `create` is false.
     """
     try:
         file_stat = path.stat()
     except FileNotFoundError:
-        _check_may_create(path, create)
+        _check_may_create(path, create=create, may_be_lost=may_be_lost)
         return False
     if not stat.S_ISREG(file_stat.st_mode):
         raise ForeignStateError(f"{path} is not a regular file. Set `state` to the path of this node's state file.")
@@ -324,14 +331,14 @@ def state_exists(path: Path, *, create: bool = True) -> bool:
     return True
 
 
-def _check_may_create(path: Path, create: bool) -> None:
+def _check_may_create(path: Path, *, create: bool, may_be_lost: bool) -> None:
     """Raise `StorageError` or `ForeignStateError` if the missing file should have existed."""
     if not create:
         raise StorageError(
             f"The state file {path} does not exist, and creating it is not allowed. Check the path and its disk."
         )
     journal = journal_path(path)
-    if journal.exists():
+    if journal.exists() and not may_be_lost:
         # SQLite would replay the journal into the new file. Its own file was lost, or only half deleted.
         problem = f"The state file {path} is missing, but its journal, {journal.name}, exists."
         raise ForeignStateError(describe_unusable(problem, "the journal"))

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from oneleader.runtime.recovery_advice import CHECK_PATH, KEEP_FILE, advise_on_lost_state, format_steps
+from oneleader.runtime.recovery_advice import CHECK_PATH, advise_on_lost_state, format_steps
 
 
 class StorageError(Exception):
@@ -91,9 +91,7 @@ def describe_write_failure(path: Path, error: Exception) -> str:
 
 def describe_corruption(path: Path, how: str) -> str:
     """Return the message for a damaged state file. `how` describes the damage."""
-    return format_steps(
-        f"{path} is damaged: {how}.", f"Check its disk for errors.\n{KEEP_FILE}", advise_on_lost_state()
-    )
+    return format_steps(f"{path} is damaged: {how}.", "Check its disk for errors.", advise_on_lost_state())
 
 
 def describe_unusable(problem: str, leftover: str = "the file") -> str:
@@ -101,8 +99,7 @@ def describe_unusable(problem: str, leftover: str = "the file") -> str:
     return format_steps(
         problem,
         CHECK_PATH,
-        f"If this node has never run, remove {leftover}. Otherwise keep it, and do not use a backup:\n"
-        "a node that forgets its votes can help elect a second leader.",
+        f"If this node has never run, remove {leftover}.",
         advise_on_lost_state(),
     )
 

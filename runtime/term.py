@@ -19,7 +19,9 @@ IMMEDIATE_RETURN_SECONDS = 0.25
 class LeaderNode(Protocol):
     """The part of `Node` that a `Term` uses."""
 
-    async def wait_for_token(self) -> int: ...
+    def token(self) -> int | None: ...
+
+    async def changed(self) -> None: ...
 
     def watch(self, term: Term) -> None: ...
 
@@ -64,7 +66,9 @@ class Term:
         self.kept = True
 
     async def __aenter__(self) -> int:
-        self.token = token = await self._node.wait_for_token()
+        while (token := self._node.token()) is None:
+            await self._node.changed()
+        self.token = token
         self._task = asyncio.current_task()
         if self._ends_process_after is not None:
             self._cleanups.enter_context(

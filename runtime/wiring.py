@@ -1,4 +1,4 @@
-"""Connect the parts of a running node: its transport, replica, lease layer and the detection of lost state."""
+"""Connect the parts of a running node: its transport, replica, lease layer and the handling of lost state."""
 
 from __future__ import annotations
 
@@ -21,9 +21,10 @@ from oneleader.runtime.lease.mode import ExclusiveMode
 from oneleader.runtime.peer_registry import PeerRegistry
 from oneleader.runtime.probe import is_dead
 from oneleader.runtime.process import Everyone, Name, Process
+from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
-from oneleader.runtime.stall_warning import StallWarning
+from oneleader.runtime.state_file import can_rejoin
 from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -59,12 +60,21 @@ class Wiring:
         me, path = settings.me, settings.config.state
         self._consistency = ConsistencyChecker(me, settings.timers, random, lambda message: log.warning("%s", message))
         run = random.getrandbits(62)
-        self.ages: Ages = Ages(store, me, path, run, lambda: self.registry.birth, self._send_note, self._stop)
-        self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop)
+        rejoin = self._rejoin if can_rejoin(settings, process) else None
+        self.ages: Ages = Ages(
+            store,
+            me,
+            path,
+            run,
+            birth=lambda: self.registry.birth,
+            tell=self._send_note,
+            stop=self._stop,
+            rejoin=rejoin,
+            known_birth=lambda peer: self.registry.known.get(peer),
+        )
+        self.registry = PeerRegistry(self.ages, me, settings.peers, process, path, self._send_note, self._stop, rejoin)
         tuned = replace(process, timers=settings.timers)
         self.transport = self._create_transport(tuned, service)
-        timeout = process.until if process.confirmation is None else process.confirmation.within
-        self.stalls = StallWarning(me, float("inf") if timeout is None else settings.timers[timeout].shortest)
         self.mode: ExclusiveMode | None = None
         lease = None
         if settings.lease_terms is not None and process.confirmation is not None:
@@ -88,9 +98,14 @@ class Wiring:
             get_suspended_seconds,
             self._find_connected_peers,
             lease,
-            self.stalls.record_delay,
+            lambda seconds: self.node.stalls.record_delay(seconds),
         )
         self.replica = Replica(tuned, me.number, everyone, world)
+        self.rejoiner: Rejoiner | None = None
+        if process.rejoining is not None and isinstance(self.transport, TcpTransport):
+            self.rejoiner = Rejoiner(
+                settings, process.rejoining, self.replica, self.transport, self.registry, self.ages, random
+            )
 
     async def close(self) -> None:
         """Stop probing peers, and close the transport."""
@@ -137,6 +152,8 @@ class Wiring:
         self._update_mode(sender, lambda mode: mode.handle_note(sender, text, self.replica.is_quorum))
         self.registry.handle_note(sender, text)
         self.ages.handle_note(sender, text)
+        if self.rejoiner is not None:
+            self.rejoiner.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
         self.node.telling.leaders.handle_note(sender, text)
         if self.node.electorate is not None:
@@ -151,6 +168,8 @@ class Wiring:
         self._update_mode(peer, lambda mode: mode.record_connection(peer, has_layers))
         if self.replica.lease is not None:
             self.replica.lease.inquire()  # The peer may be a leader that has restarted.
+        if self.rejoiner is not None:
+            self.rejoiner.ask_peers()
 
     def _update_mode(self, peer: Name, update: Callable[[ExclusiveMode], None]) -> None:
         """Let the mode learn something about `peer`, and apply the result."""
@@ -211,6 +230,10 @@ class Wiring:
     def _send_note(self, note: bytes) -> None:
         if isinstance(self.transport, TcpTransport):
             self.transport.note(note)
+
+    def _rejoin(self, witness: Name, known_birth: int | None = None) -> None:
+        if self.rejoiner is not None:
+            self.rejoiner.begin(witness, known_birth)
 
     def _stop(self, reason: Exception) -> None:
         self.replica.stop(reason)

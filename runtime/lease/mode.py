@@ -142,7 +142,7 @@ class ExclusiveMode:
         if self._setting is False:
             return f"{self._me} has `exclusive = false`"
         if self._unmet:
-            return f"the spec does not meet an obligation of the lease layer: {self._unmet}"
+            return f"it is not proved that {self._unmet}"
         if not self.enabled:
             return f"the cluster was started by a release without the lease layer; {HOW_TO_ENABLE}"
         for peer in peers:

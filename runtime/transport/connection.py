@@ -65,6 +65,8 @@ class Connection(asyncio.BufferedProtocol):
         self.reads_notes = False
         self.has_layers = False
         """Whether the peer's release has the lease layer and rejoining."""
+        self.met: int | None = None
+        """The birth by which the peer knows this node's state."""
         self.beside = False
         """Whether the dialled peer runs the predecessor spec. See `Cluster.beside`."""
         self.remote = "?"
@@ -208,7 +210,7 @@ class Connection(asyncio.BufferedProtocol):
             case Name():
                 self.peer = turn.then
                 self.reads_notes = turn.reads_notes
-                self.has_layers = turn.layers
+                self.has_layers, self.met = turn.layers, turn.met
                 self.beside = turn.beside
                 self._handshake = None
                 self._frames.limit = self._limits.frame_bytes

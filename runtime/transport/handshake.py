@@ -100,6 +100,8 @@ class Terms:
     """The known births of the peers' states."""
     beside: ProtocolIdentity | None = None
     """A predecessor spec whose nodes this node also accepts."""
+    accepts_rejoining: bool = False
+    """Whether a peer with an unknown birth may connect, if its release can rejoin."""
 
     @property
     def own(self) -> ProtocolIdentity:
@@ -159,6 +161,8 @@ class Turn:
     """Whether the dialled peer runs the predecessor spec in `Terms.beside`."""
     layers: bool = False
     """Whether the identified peer has the lease layer and rejoining."""
+    met: int | None = None
+    """The birth by which the identified peer knows this node's state."""
 
 
 def opening(handshake: Handshake) -> bytes | None:
@@ -188,7 +192,7 @@ def advance_handshake(handshake: Handshake, body: bytes) -> Turn:
                 return _refuse(Reason.MALFORMED, "invalid hello")
             return _handle_hello(handshake, hello)
         case _Ready() if handshake.claimed is not None:
-            return Turn(None, handshake.claimed, layers=handshake.layers)
+            return Turn(None, handshake.claimed, layers=handshake.layers, met=handshake.met)
         case _:
             return _refuse(Reason.MALFORMED, "invalid handshake")
 
@@ -243,7 +247,8 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         )
     if handshake.certified is not None and claimed not in handshake.certified:
         return _refuse(Reason.CERTIFICATE, f"the certificate was not issued for {claimed}", claimed)
-    if hello.birth is not None and terms.known.get(claimed, hello.birth) != hello.birth:
+    may_rejoin = terms.accepts_rejoining and hello.layers
+    if hello.birth is not None and terms.known.get(claimed, hello.birth) != hello.birth and not may_rejoin:
         return _refuse(Reason.STATE, f"{terms.me} knows {claimed} by a different state file", claimed)
     if handshake.dialled is None:
         # A node that sends `runs` also reads it. Any other node must be greeted with the spec that it knows.
@@ -254,7 +259,7 @@ def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
         return Turn(reply, replace(handshake, claimed=claimed, met=hello.met, layers=hello.layers))
     if claimed != handshake.dialled:
         return _refuse(Reason.ADDRESSEE, f"expected {handshake.dialled}, but reached {claimed}", claimed)
-    return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers)
+    return Turn(_encode(_Ready()), claimed, hello.notes, beside, hello.layers, hello.met)
 
 
 def _runs_spec(hello: _Hello, called: ProtocolIdentity) -> bool:

@@ -80,7 +80,7 @@ class TcpTransport:
             cluster.called or cluster.name, cluster.protocol, cluster.spec, cluster.me, peers, beside=cluster.beside
         )
         if met is not None:
-            self._terms = replace(self._terms, birth=met.birth, known=met.known)
+            self._terms = replace(self._terms, known=met.known, accepts_rejoining=met.accepts_rejoining)
         self._stats = Stats()
         self._notices = Notices(logger, time.monotonic)
         self._links = {
@@ -261,6 +261,8 @@ class TcpTransport:
                 previous.abort()
             if link is not None:
                 link.wanted.set()
+        if self._registry is not None and connection.met not in (None, self._registry.birth):
+            self._registry.handle_refusal(peer, connection.met)
         self._established(peer, connection.has_layers)
 
     def on_payload(self, connection: Connection, payload: bytes) -> None:
@@ -317,7 +319,8 @@ class TcpTransport:
 
     def _start_handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
         strangers = self.cluster.strangers()
-        terms, names = replace(self._terms, peers=self._terms.peers | strangers), None
+        birth = None if self._registry is None else self._registry.birth
+        terms, names = replace(self._terms, peers=self._terms.peers | strangers, birth=birth), None
         if self.own is not None:
             names = find_certified_nodes(
                 certificate, certificate_names(strangers, self.cluster.name) | self._certificate_names

@@ -1,4 +1,4 @@
-"""A node whose disk was emptied takes no part, and says what to do; a new one takes part, whoever else is down."""
+"""A node whose disk was emptied rejoins, and a new one takes part, whoever else is down."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ def importable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", PYTHONPATH)
 
 
-def health(port: int) -> tuple[int, str]:
+def health(port: int, path: str = "/healthz") -> tuple[int, str]:
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/healthz", timeout=5) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=5) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, error.read().decode()
@@ -38,29 +38,23 @@ def answered(cluster: Nodes) -> bool | None:
 
 
 @pytest.mark.slow
-def test_wiped_node_stays_out_until_its_state_is_restored(tmp_path: Path) -> None:
+def test_wiped_node_is_alive_but_not_ready_until_it_has_rejoined(tmp_path: Path) -> None:
     with nodes(COMMAND, tmp_path) as cluster:
         leader, token = eventually(cluster.leader, "a leader")
-        emptied = leader % 3 + 1
+        emptied, other = leader % 3 + 1, (leader + 1) % 3 + 1
         eventually(lambda: answered(cluster), "answers of both others")
         cluster.kill(emptied)
+        cluster.kill(other)
         for path in tmp_path.glob(f"node{emptied}.state*"):
-            path.rename(tmp_path / f"kept.{path.name}")
+            path.unlink()
         cluster.start(emptied)
-        said = eventually(lambda: (cluster.status(emptied) or {}).get("failure"), "a node that stays out")
-        assert f"knows node{emptied} by a different state file" in said
-        assert "Bring the old state back" in said
-        assert "production_members" in said
-        assert "`members replace " in said
-        assert health(cluster.http[emptied]) == (503, f"{said}\n")
-        assert said in (tmp_path / f"node{emptied}.log").read_text(encoding="utf-8")
-        assert cluster.running[emptied].poll() is None
-        assert not (cluster.status(emptied) or {})["sent"]
-        cluster.kill(emptied)
-        for path in tmp_path.glob(f"kept.node{emptied}.state*"):
-            path.rename(tmp_path / path.name.removeprefix("kept."))
-        cluster.start(emptied)
-        eventually(lambda: health(cluster.http[emptied])[0] == 200 or None, "a node that is back")
+        log = tmp_path / f"node{emptied}.log"
+        eventually(lambda: f"every member. node{other}: cannot connect" in log.read_text(encoding="utf-8"))
+        status = cluster.status(emptied) or {}
+        assert (status["rejoining"]["waiting_for"], status["sent"]) == ([f"node{other}"], {})
+        assert [health(cluster.http[emptied], path)[0] for path in ("/healthz", "/readyz")] == [200, 503]
+        cluster.start(other)
+        eventually(lambda: health(cluster.http[emptied], "/readyz")[0] == 200, "a node that is back")
         cluster.kill(leader)
         assert eventually(lambda: cluster.leader(above=token), "another leader")[0] != leader
 

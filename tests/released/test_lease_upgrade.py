@@ -1,4 +1,4 @@
-"""A cluster of 0.2.0 gets the guarantee of one leader at a time node by node, and can give it up again."""
+"""A cluster of 0.2.0 gets the lease layer and rejoining node by node, and can roll back."""
 
 import pytest
 
@@ -66,3 +66,25 @@ def test_node_with_a_new_state_file_follows_its_old_peers(tmp_path):
         for process in nodes.running.values():
             process.kill()
             process.wait()
+
+
+@pytest.mark.slow
+def test_wiped_node_rejoins_once_its_peers_are_upgraded(tmp_path):
+    with cluster(tmp_path, [OLD] * 3, CONFIG) as nodes:
+        token = nodes.status(nodes.leader())["state"]["term"]
+        nodes.stop("node1")
+        for path in tmp_path.glob("node1.state*"):
+            path.unlink()
+        restart(nodes, "node1", NEW)
+        assert nodes.status("node1")["rejoining"]["waiting_for"] == ["node2", "node3"]
+        restart(nodes, "node2", NEW)
+        eventually(lambda: nodes.status("node1")["rejoining"]["waiting_for"] == ["node3"])
+        restart(nodes, "node1", OLD)
+        assert nodes.status("node1")["failure"] is not None
+        restart(nodes, "node1", NEW)
+        restart(nodes, "node3", NEW)
+        eventually(lambda: nodes.status("node1")["rejoining"] is None)
+        assert nodes.status("node1")["state"]["term"] >= token
+        restart(nodes, "node2", OLD)
+        nodes.stop("node3")
+        nodes.leader(above=token)

@@ -51,6 +51,7 @@ def read_directory(path: Path) -> dict[str, tuple[bytes, int]]:
     return {file.name: (file.read_bytes(), file.stat().st_mtime_ns) for file in path.iterdir() if file.is_file()}
 
 
+CANNOT_REJOIN = replace(PROCESS, rejoining=None)
 DAMAGED: dict[str, Callable[[Path], object]] = {
     "empty": Path.touch,
     "text": lambda path: path.write_text("text " * 200),
@@ -77,9 +78,10 @@ MISPLACED: dict[str, Callable[[Path], object]] = {
 def test_check_rejects_what_the_node_rejects(fault: str, state: Path, caplog: pytest.LogCaptureFixture) -> None:
     (DAMAGED | MISPLACED)[fault](state)
     before = read_directory(state.parent)
-    assert main({"node": PROCESS}, CHECK) == 2
+    process = CANNOT_REJOIN if fault == "journal only" else PROCESS
+    assert main({"node": process}, CHECK) == 2
     assert read_directory(state.parent) == before
-    assert main({"node": PROCESS}, ["node.toml"]) == 2
+    assert main({"node": process}, ["node.toml"]) == 2
     checked, started = caplog.messages
     assert checked.replace(f"{state.parent}/", "") == f"state: {started}".replace(f"{state.parent}/", "")
     problem, *advice = started.splitlines()
@@ -97,8 +99,16 @@ def test_check_rejects_a_state_identified_as_an_older_copy(state: Path, caplog: 
     create(
         state, {rollback_detection.ROW: msgspec.msgpack.encode(rollback_detection.StoredAges(found_by=Name("node", 1)))}
     )
-    assert main({"node": PROCESS}, CHECK) == 2
+    assert main({"node": CANNOT_REJOIN}, CHECK) == 2
     assert "`members replace node1" in caplog.text
+    assert main({"node": PROCESS}, CHECK) == 0
+
+
+def test_check_accepts_a_deleted_state_file_if_the_node_can_rejoin(state: Path) -> None:
+    DAMAGED["journal only"](state)
+    before = read_directory(state.parent)
+    assert main({"node": PROCESS}, CHECK) == 0
+    assert read_directory(state.parent) == before
 
 
 def test_check_rejects_a_large_foreign_file(state: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,7 +18,7 @@ class Losing:
         self.terms: list[Term] = []
         self.went_on: list[Term] = []
 
-    async def wait_for_token(self) -> int | None:
+    def token(self) -> int | None:
         return self.leads
 
     def watch(self, term: Term) -> None:
@@ -26,6 +26,9 @@ class Losing:
 
     def unwatch(self, term: Term) -> None:
         self.terms = [one for one in self.terms if one is not term]
+
+    async def changed(self) -> None:
+        raise NotImplementedError
 
     async def left(self, term: Term) -> None:
         """The leadership was lost before."""

@@ -1,0 +1,4 @@
+"""Rejoining, by which a node that has lost its state file, or has an old copy of it, becomes a voting member again.
+
+`machine` holds the rules, which are proved for any number of nodes, and `rejoiner` applies them to a running node.
+"""

@@ -1,0 +1,198 @@
+"""Apply the rules of rejoining to a running node, both to rejoin and to answer peers that do."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from dataclasses import dataclass
+from random import Random
+
+import msgspec
+
+from oneleader.runtime.config import Settings
+from oneleader.runtime.peer_registry import PeerRegistry
+from oneleader.runtime.process import Name, Rejoining
+from oneleader.runtime.rejoin import machine
+from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
+from oneleader.runtime.replica import Replica
+from oneleader.runtime.rollback_detection import Ages
+from oneleader.runtime.storage import StorageError
+from oneleader.runtime.time_format import format_duration
+from oneleader.runtime.transport.tcp import TcpTransport
+
+log = logging.getLogger("oneleader")
+
+RETRY_SECONDS = 0.1
+"""Seconds between two questions to a peer that has not answered."""
+FIRST_WARNING_SECONDS = 2.0
+WARNING_INTERVAL_SECONDS = 60.0
+NOTES = msgspec.msgpack.Decoder(Question | Answer)
+
+
+@dataclass(frozen=True)
+class RejoinStatus:
+    """The progress of a node that is rejoining, as `/status` shows it."""
+
+    round: int
+    waiting_for: tuple[str, ...]
+    """The members that have not answered in this round. Round 1 needs all of them."""
+    reason: str
+
+
+class Rejoiner:
+    """One node's part in rejoining. Use it only from the node's event loop."""
+
+    def __init__(
+        self,
+        settings: Settings,
+        variables: Rejoining,
+        replica: Replica,
+        transport: TcpTransport,
+        registry: PeerRegistry,
+        ages: Ages,
+        random: Random,
+    ) -> None:
+        self.completed = 0
+        """How many times the node has rejoined since it started."""
+        self._settings, self._variables, self._replica = settings, variables, replica
+        self._transport, self._registry, self._ages, self._random = transport, registry, ages, random
+        self._loop = asyncio.get_running_loop()
+        self._peers = {peer.number: peer for peer in settings.peers if peer.kind == settings.me.kind}
+        self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
+        self._began_at = self._warn_at = 0.0
+        self._retry: asyncio.TimerHandle | None = None
+        self._is_member = False
+        """False until the node has started, because a node with an empty state may be about to find that it is lost."""
+
+    def start(self) -> None:
+        """Record that the node has waited for its peers, and apply the setting `tokens-above`."""
+        self._is_member = True
+        if self._state.progress is None and self._get_term() < self._settings.config.tokens_above:
+            self._abstain(0)
+
+    def begin(self, witness: Name, known_birth: int | None = None) -> None:
+        """Start rejoining, because `witness` knows of a state that this node lacks, with the birth `known_birth`."""
+        if self._state.progress is not None or self._replica.failure is not None:
+            return
+        me, path = self._settings.me, self._settings.config.state
+        evidence = "it has run before" if witness == me else f"{witness} remembers a state of it"
+        log.warning("%s is rejoining the cluster, because %s that %s does not hold", me, evidence, path)
+        self._began_at = self._loop.time()
+        self._warn_at = self._began_at + FIRST_WARNING_SECONDS
+        birth = max(time.time_ns(), self._state.birth + 1, (known_birth or 0) + 1)
+        self._state = machine.begin(self._state, birth, self._get_term())
+        if self._replica.lease is not None:
+            self._replica.lease.forget_promise(0.0, self._began_at)
+        self._replica.suspend()
+        try:
+            self._ages.set_outdated(witness)
+            self._registry.change_birth(birth)
+        except StorageError as error:
+            self._replica.stop(error)
+        self._ask_periodically()
+
+    def handle_note(self, sender: Name, text: bytes) -> None:
+        """Handle a note from `sender`, ignoring notes of other types."""
+        try:
+            note = NOTES.decode(text)
+        except (msgspec.MsgspecError, ValueError):
+            return
+        if sender not in self._peers.values() or self._replica.failure is not None or self._replica.away:
+            return
+        try:
+            if isinstance(note, Question):
+                self._answer(sender, note)
+            else:
+                self._receive(sender, note)
+        except StorageError as error:
+            self._replica.stop(error)
+
+    def _answer(self, sender: Name, question: Question) -> None:
+        terms = self._settings.lease_terms
+        promise = 0.0 if terms is None else terms.promise
+        state, reply = machine.answer(
+            self._state, sender.number, question, self._get_term(), promise, self._draw_nonce()
+        )
+        self._adopt(state, sender)
+        if reply is not None and (self._is_member or question.round == 1):
+            self._transport.send_note(sender, msgspec.msgpack.encode(reply))
+
+    def _receive(self, sender: Name, reply: Answer) -> None:
+        before = self._state
+        self._adopt(machine.receive(before, sender.number, reply, self._draw_nonce()), sender)
+        self._state, result = machine.finish(self._state)
+        if result is not None:
+            self._finish(result)
+        elif before.progress is not None and self._state.progress is not None:
+            if self._state.progress.round != before.progress.round:
+                self.ask_peers()
+            elif self._state.peers != before.peers:
+                self._ask(sender)
+
+    def _adopt(self, state: machine.State, peer: Name) -> None:
+        """Make `state` current, once the incarnation of `peer` that it accepts is on disk."""
+        birth = state.peers[peer.number].birth
+        if birth is not None and birth != self._state.peers[peer.number].birth:
+            self._registry.confirm_birth(peer, birth)
+        self._state = state
+
+    def _finish(self, result: Progress) -> None:
+        if self._retry is not None:
+            self._retry.cancel()
+        if self._replica.lease is not None:
+            self._replica.lease.forget_promise(result.promise, self._began_at)
+        self._registry.confirm_birth(self._settings.me, self._state.birth)
+        self._abstain(result.term)
+        if self._replica.failure is None:
+            self._ages.set_outdated(None)
+            self.completed += 1
+            elapsed = format_duration(self._loop.time() - self._began_at)
+            log.info("%s has rejoined the cluster after %s, in term %d", self._settings.me, elapsed, self._get_term())
+
+    def _abstain(self, term: int) -> None:
+        term = max(term, self._settings.config.tokens_above)
+        self._replica.resume({self._variables.term: term, self._variables.vote: self._settings.me.number})
+
+    def ask_peers(self) -> None:
+        """Ask the peers whose answers are missing, if the node is rejoining."""
+        for peer in self._peers.values():
+            self._ask(peer)
+
+    def _ask(self, peer: Name) -> None:
+        if self._replica.failure is None and (question := machine.ask(self._state, peer.number)) is not None:
+            self._transport.send_note(peer, msgspec.msgpack.encode(question))
+
+    def _ask_periodically(self) -> None:
+        if self._replica.failure is not None or (status := self.describe()) is None:
+            return
+        self._retry = self._loop.call_later(RETRY_SECONDS, self._ask_periodically)
+        self.ask_peers()
+        if self._loop.time() >= self._warn_at:
+            self._warn_at = self._loop.time() + WARNING_INTERVAL_SECONDS
+            log.warning("%s", status.reason)
+
+    def describe(self) -> RejoinStatus | None:
+        """Return what the node is waiting for, or None if it is not rejoining."""
+        progress = self._state.progress
+        if progress is None:
+            return None
+        missing = [peer for number, peer in sorted(self._peers.items()) if number not in progress.answered]
+        silent = "it has not answered yet" if progress.round == 1 else "it is rejoining too, or has not answered yet"
+        details = "; ".join(f"{peer}: {self._transport.trouble(peer) or silent}" for peer in missing)
+        if progress.round == 1:
+            reason = f"{self._settings.me} is rejoining, and needs an answer from every member. {details}"
+        else:
+            count = machine.count_needed_answers(self._state) - len(progress.answered)
+            reason = (
+                f"{self._settings.me} is rejoining, and needs an answer from {count} more of the members that have "
+                f"kept their state. {details}. If too few have kept it, start over with the setting `tokens-above`"
+            )
+        return RejoinStatus(progress.round, tuple(map(str, missing)), reason)
+
+    def _get_term(self) -> int:
+        term: int = getattr(self._replica.state, self._variables.term)
+        return term
+
+    def _draw_nonce(self) -> int:
+        return self._random.getrandbits(62) + 1

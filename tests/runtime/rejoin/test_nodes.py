@@ -1,0 +1,217 @@
+"""Real nodes that lose their state files, or get old copies of them."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from oneleader import AsyncElection
+from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.config import ConfigError, load_settings
+from oneleader.runtime.metrics import metrics_of
+from oneleader.runtime.storage import ForeignStateError
+from tests.runtime.lease.cluster_support import open_cluster
+from tests.support.waiting import eventually_async
+
+PATIENT = {"election": "2 s .. 2.5 s", "heartbeat": "30 ms"}
+"""Timers with which a leader stays although the machine is busy."""
+
+
+def read_files(directory, name):
+    return {path: path.read_bytes() for path in directory.glob(f"{name}.state*")}
+
+
+def replace_files(directory, name, files):
+    for path in read_files(directory, name):
+        path.unlink()
+    for path, content in files.items():
+        path.write_bytes(content)
+
+
+async def settle(cluster, above=0):
+    """Return the leader, its token and the followers, once the leader has heard from all of them."""
+    leader, token = await cluster.wait_for_leader(above)
+    await eventually_async(lambda: len(cluster.nodes[leader].replica.state.backers) == len(cluster.nodes))
+    return leader, token, [name for name in cluster.nodes if name != leader]
+
+
+async def restart_with(cluster, directory, files_by_name):
+    for name, files in files_by_name.items():
+        await cluster.stop(name)
+        replace_files(directory, name, files)
+    await asyncio.gather(*map(cluster.start, files_by_name))
+
+
+async def wait_until_rejoined(cluster, *names):
+    await eventually_async(lambda: all(cluster.nodes[name].rejoiner.completed for name in names))
+
+
+async def change_leader(cluster):
+    leader, token = await cluster.wait_for_leader()
+    cluster.nodes[leader].resign()
+    return await settle(cluster, above=token)
+
+
+@pytest.mark.parametrize("keeps_journal", [False, True])
+def test_node_without_its_state_file_abstains_and_then_votes_again(keeps_journal, tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, timers=PATIENT) as cluster:
+            await cluster.start_all()
+            leader, token, (lost, _) = await settle(cluster)
+            journal = {path: data for path, data in read_files(tmp_path, lost).items() if "journal" in path.name}
+            await restart_with(cluster, tmp_path, {lost: journal if keeps_journal else {}})
+            await wait_until_rejoined(cluster, lost)
+            status = cluster.nodes[lost].status()
+            assert (status.rejoining, status.failure) == (None, None)
+            assert (status.state["term"], status.state["voted_for"]) == (token, lost)
+            assert cluster.nodes[leader].token() == token
+            await settle(cluster)
+            await cluster.stop(leader)
+            await cluster.wait_for_leader(above=token)
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_two_of_five_nodes_rejoin_together(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 5, timers=PATIENT) as cluster:
+            await cluster.start_all()
+            leader, token, (first, second, third, _) = await settle(cluster)
+            await restart_with(cluster, tmp_path, {first: {}, second: {}})
+            await wait_until_rejoined(cluster, first, second)
+            assert cluster.nodes[leader].token() == token
+            await settle(cluster)
+            await cluster.stop(third)
+            await cluster.stop(leader)
+            await cluster.wait_for_leader(above=token)
+
+    asyncio.run(main())
+
+
+def test_old_backup_does_not_make_a_peer_that_has_rejoined_since_rejoin_again(tmp_path):
+    """Two rejoining nodes of three would stop the cluster."""
+
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            await settle(cluster)
+            backups = {name: read_files(tmp_path, name) for name in cluster.names}
+            await change_leader(cluster)
+            for name, files in (("node1", {}), ("node2", backups["node2"]), ("node1", backups["node1"])):
+                await restart_with(cluster, tmp_path, {name: files})
+                await wait_until_rejoined(cluster, name)
+                await change_leader(cluster)
+            assert [cluster.nodes[name].rejoiner.completed for name in cluster.names] == [1, 1, 0]
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
+def test_rejoining_node_names_the_member_that_is_down_while_the_others_elect(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 5) as cluster:
+            await cluster.start_all()
+            down, token, (lost, *_) = await settle(cluster)
+            await cluster.stop(down)
+            await restart_with(cluster, tmp_path, {lost: {}})
+            await cluster.wait_for_leader(above=token)
+            for _ in range(2):  # A restart does not let it skip the wait.
+                node = cluster.nodes[lost]
+                await eventually_async(lambda node=node: node.status().rejoining.waiting_for == (down,))
+                assert down in node.status().rejoining.reason
+                assert node.status().sent == {}
+                assert b"oneleader_rejoining 1.0" in metrics_of(node)
+                await cluster.stop(lost)
+                await cluster.start(lost)
+            await cluster.start(down)
+            await wait_until_rejoined(cluster, lost)
+
+    asyncio.run(main())
+
+
+def test_cluster_stops_after_too_many_losses_and_starts_over_with_higher_tokens(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            _, token, lost = await settle(cluster)
+            await restart_with(cluster, tmp_path, {name: {} for name in lost})
+            await eventually_async(lambda: all(cluster.nodes[name].status().rejoining.round == 2 for name in lost))
+            await eventually_async(lambda: not any(node.token() for node in cluster.nodes.values()))
+            await asyncio.sleep(1.0)
+            assert max(token for _, token in cluster.events) == token
+            for name in cluster.names:
+                await cluster.stop(name)
+                replace_files(tmp_path, name, {})
+            await cluster.start_all(**{"tokens-above": 1000})
+            assert (await cluster.wait_for_leader())[1] > 1000
+
+    asyncio.run(main())
+
+
+def test_node_that_took_itself_for_new_rejoins_when_a_peer_remembers_it(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            await settle(cluster)
+            for name in cluster.names:
+                await cluster.stop(name)
+            replace_files(tmp_path, "node1", {})
+            await cluster.start("node1")
+            assert cluster.nodes["node1"].status().rejoining is None
+            await asyncio.gather(cluster.start("node2"), cluster.start("node3"))
+            await wait_until_rejoined(cluster, "node1")
+            await settle(cluster)
+
+    asyncio.run(main())
+
+
+def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup="60 s", timers=PATIENT) as cluster:
+            await cluster.start_all()
+            leader, token, (lost, _) = await settle(cluster)
+            await cluster.stop(lost)
+            replace_files(tmp_path, lost, {})
+            await cluster.start(lost, cleanup="0 ms")
+            await wait_until_rejoined(cluster, lost)
+            await settle(cluster)
+            await cluster.stop(leader)
+            await eventually_async(lambda: any((node.replica.token or 0) > token for node in cluster.nodes.values()))
+            await asyncio.sleep(0.3)
+            assert [node.token() for node in cluster.nodes.values()] == [None, None]
+
+    asyncio.run(main())
+
+
+class ElectionWithoutRejoining(AsyncElection):
+    processes = {"node": replace(PROCESS, rejoining=None)}  # noqa: RUF012
+
+
+def test_node_of_a_spec_without_rejoining_stays_out(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, election_class=ElectionWithoutRejoining) as cluster:
+            await cluster.start_all()
+            _, _, (lost, _) = await settle(cluster)
+            await restart_with(cluster, tmp_path, {lost: {}})
+            failure = cluster.nodes[lost].status().failure
+            assert f"knows {lost} by a different state file" in failure
+            assert "`members replace " in failure
+            assert cluster.nodes[lost].status().sent == {}
+            with pytest.raises(ConfigError, match=r"^tokens-above: "):
+                load_settings(cluster.config | {"tokens-above": 1}, ElectionWithoutRejoining.processes, lost)
+
+    asyncio.run(main())
+
+
+def test_sole_node_refuses_to_start_with_only_its_journal(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster:
+            await cluster.start_all()
+            await cluster.wait_for_leader()
+            await cluster.stop("node1")
+            (tmp_path / "node1.state").unlink()
+            with pytest.raises(ForeignStateError):
+                await cluster.start("node1")
+
+    asyncio.run(main())
