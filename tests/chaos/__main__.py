@@ -3,9 +3,10 @@ did is looked at.
 
     python -m tests.chaos [--seconds 3600] [--nodes 3] [--seed N] [--network namespaces|proxy] [--folder FOLDER]
 
-Every token was led with by one node; every write behind the fence is in the order of tokens; every trace is a behaviour
-of the model; no node ended by itself, but for those whose disk failed; and in the end somebody leads. Ctrl-C ends a run
-early, and what happened until then is looked at.
+No two leadership blocks overlap, except during a pause; every token was led with by one node; every write behind the
+fence is in the order of tokens; every trace is a behaviour of the model; no node ended by itself, but for those whose
+disk failed; and in the end somebody leads. Ctrl-C ends a run early, and what happened until then is
+looked at.
 """
 
 from __future__ import annotations
@@ -19,9 +20,10 @@ import sys
 import tempfile
 import time
 from collections.abc import AsyncIterator, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
+from statistics import median
 
 from tests.chaos.changing import Changing
 from tests.chaos.disks import DiskImageError, Images, Limits, Sound
@@ -29,6 +31,7 @@ from tests.chaos.failed_vote import fail_a_vote
 from tests.chaos.faults import Disks, Network
 from tests.chaos.judgement import Figures, judged
 from tests.chaos.leftovers import remove_leftovers, run_name
+from tests.chaos.losing import Losing
 from tests.chaos.namespaces import NamespaceError, Namespaces
 from tests.chaos.proxy import Proxies
 from tests.chaos.world import APPLICATION, World
@@ -50,6 +53,7 @@ class Request:
     application: Sequence[str] = APPLICATION
     members: bool = False
     """Whether they change, and their spec, with three at first; `nodes` says on how many hosts."""
+    loses_disks: bool = False
 
 
 @contextlib.asynccontextmanager
@@ -111,12 +115,12 @@ async def suffer(request: Request) -> World:
     with disks_of(request, random) as disks:
         async with network_of(request, random) as network:
             print(f"network: {'; '.join(network.told)}\ndisks: {'; '.join(disks.told)}", flush=True)
-            kind = Changing if request.members else World
+            kind = Changing if request.members else Losing if request.loses_disks else World
             world = kind(request.folder, request.nodes, random, network, disks, request.application)
             try:
                 await world.open()
                 await world.suffer(request.seconds, stop)
-                if not (request.members or stop.is_set() or world.problems):
+                if not (request.members or request.loses_disks or stop.is_set() or world.problems):
                     await fail_a_vote(world)
             finally:
                 await world.close()
@@ -130,12 +134,15 @@ def report(request: Request, world: World, found: Figures) -> str:
     if isinstance(world, Changing):
         done = ", ".join(f"{name} {count}" for name, count in world.changes.items())
         changes = [f"members: {len(world.ever)} nodes, in {found.electorates} different sets; {done}"]
+    if isinstance(world, Losing) and (seconds := world.list_rejoin_seconds()):
+        changes = [f"rejoined: {len(seconds)} times, median {median(seconds):.3f} s, longest {seconds[-1]:.3f} s"]
     return "\n".join(
         (
             f"seed {request.seed}, {request.nodes} nodes, {world.seconds:.0f} s",
             f"{world.faults.total()} faults: {faults}; mended {world.mended} times",
             f"nodes: {world.starts} starts, {world.stores_failed} stops by a failed store",
             f"elections: {found.elections} won, and {found.tokens} of the tokens written with",
+            f"blocks: {found.blocks}, with {found.transfers} transfers; {found.paused_overlaps} overlaps during pauses",
             f"writes: {found.accepted} accepted, {found.rejected} rejected",
             f"traces: {found.steps} steps validated, {found.inferred} inferred",
             *changes,
@@ -150,6 +157,9 @@ def main() -> int:
     parser.add_argument(
         "--members", action="store_true", help="change members and spec; best with --nodes 5, the hosts"
     )
+    parser.add_argument(
+        "--lose-disks", action="store_true", help="lose disks and restore backups, so that nodes rejoin"
+    )
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--network", choices=NETWORKS, default="auto")
     parser.add_argument("--disks", choices=DISKS, default="auto")
@@ -159,9 +169,12 @@ def main() -> int:
     given = parser.parse_args()
     if given.members and given.nodes < 3:
         parser.error("--members: there are three at first")
+    if given.members and given.lose_disks:
+        parser.error("--lose-disks: nodes whose members change cannot rejoin")
     folder = (given.folder or Path(tempfile.mkdtemp(prefix="chaos-"))).resolve()
     folder.mkdir(parents=True, exist_ok=True)
     request = Request(folder, given.seconds, given.seed, given.nodes, given.network, given.disks, members=given.members)
+    request = replace(request, loses_disks=given.lose_disks)
     if removed := remove_leftovers():
         print(f"removed what was left of {len(removed)} run(s) that had been killed", flush=True)
     print(f"seed {given.seed}, in {folder}", flush=True)

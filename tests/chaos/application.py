@@ -3,7 +3,7 @@ longer, as one that was paused would.
 
 python -m tests.chaos.application NODE.TOML WRITES.DB
 
-Without a file for the trace, it goes to standard output.
+Without a file for the trace, it goes to standard output. The events for `tests.chaos.blocks` go to standard error.
 """
 
 from __future__ import annotations
@@ -11,10 +11,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ctypes
+import logging
 import os
+import random
 import signal
 import sqlite3
 import sys
+import time
 from collections.abc import Callable, Coroutine, Iterator
 from pathlib import Path
 from typing import Any
@@ -32,6 +35,10 @@ from oneleader.runtime.trace import header_of, line_of, record_trace
 
 PERIOD = 0.01
 LATE_WRITES = 20
+MAX_CLEANUP_SECONDS = 0.05
+"""Half of the default allowance. A stall that would use up the other half is reported."""
+MIN_STALL_SECONDS = 0.025
+MEAN_SECONDS_BEFORE_TRANSFER = 2.0
 RESOURCE = "orders"
 STORE_FAILED = 3
 """The status with which a node ends whose disk has failed."""
@@ -72,14 +79,40 @@ def written(path: Path) -> int:
         return int(connection.execute("SELECT count(*) FROM writes").fetchone()[0])
 
 
+def report(event: str, *numbers: float) -> None:
+    os.write(2, f"\n{event} {' '.join(f'{number:.6f}' for number in numbers)}\n".encode())
+
+
+async def report_stalls() -> None:
+    while True:
+        before = time.monotonic()
+        await asyncio.sleep(PERIOD)
+        if (now := time.monotonic()) - before > PERIOD + MIN_STALL_SECONDS:
+            report("stalled", now, now - before)
+
+
+async def transfer_at_random(node: Node) -> None:
+    while True:
+        await asyncio.sleep(random.expovariate(1 / MEAN_SECONDS_BEFORE_TRANSFER))
+        if node.token() is not None and await node.transfer():
+            report("transferred", time.monotonic())
+
+
 async def serve(node: Node, connection: sqlite3.Connection) -> None:
     name = str(node.settings.me)
     late: set[asyncio.Task[None]] = set()
     async for term in node.leadership():
         async with term as token:
-            while True:
-                write(connection, token, name)
-                await asyncio.sleep(PERIOD)
+            entered_at = time.monotonic()
+            if node.token() == token:  # Otherwise, the process was paused before it read the clock.
+                report("entered", entered_at, token)
+            try:
+                while True:
+                    write(connection, token, name)
+                    await asyncio.sleep(PERIOD)
+            finally:
+                await asyncio.sleep(random.uniform(0.0, MAX_CLEANUP_SECONDS))
+                report("exited", time.monotonic())
         task = asyncio.create_task(_too_late(connection, term.token, name))
         late.add(task)
         task.add_done_callback(late.discard)
@@ -117,6 +150,9 @@ async def main(
     beside: Callable[[Node], Coroutine[Any, Any, None]] | None = None,
 ) -> int:
     """Runs the service, and something `beside` it."""
+    logging.basicConfig(level=logging.WARNING, format="%(asctime)s %(message)s")
+    logging.getLogger("oneleader").setLevel(logging.INFO)
+    logging.getLogger("oneleader.runtime").setLevel(logging.WARNING)
     settings = settings_of(read_config(config), {"node": process})
     trace = settings.config.trace
     record = record_trace(Path(trace), settings, process) if trace is not None else piped(settings, process)
@@ -124,7 +160,8 @@ async def main(
     try:
         with contextlib.closing(opened(writes)) as connection:
             async with open_node(settings, process, record) as node:
-                more = [] if beside is None else [asyncio.create_task(beside(node))]
+                work = [report_stalls(), transfer_at_random(node), *([] if beside is None else [beside(node)])]
+                more = [asyncio.create_task(coroutine) for coroutine in work]
                 try:
                     await serve(node, connection)
                 finally:

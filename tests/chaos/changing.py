@@ -106,6 +106,12 @@ class Changing(World):
         addresses = self.network.addresses(host)
         self.configure(host, {name: addresses[at] for at, name in self.names.items()}, self.ever[:FOUNDERS])
 
+    def reconfigure(self, node: int) -> None:
+        path = self.configuration(node)
+        election, heartbeat = self.timers[node]
+        settings = path.read_text(encoding="utf-8").partition("[timers]")[0]
+        path.write_text(f'{settings}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n', encoding="utf-8")
+
     async def start(self, node: int) -> bool:
         return node in self.names and await super().start(node)
 

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import msgspec
 
+from tests.chaos.blocks import History, judge_blocks
 from tests.chaos.world import World
 from tests.paths import ROOT
 
@@ -29,6 +30,10 @@ class Figures:
     inferred: int = 0
     electorates: int = 0
     """How many different sets of members there were."""
+    blocks: int = 0
+    paused_overlaps: int = 0
+    """How often a block overlapped one whose process was paused."""
+    transfers: int = 0
     problems: list[str] = field(default_factory=list)
 
 
@@ -49,8 +54,21 @@ def judged(world: World) -> Figures:
     owners: dict[int, str] = {}
     _judge_writes(world, found, owners)
     _judge_leaders(world, found, owners)
-    _judge_traces(world, found)
+    _judge_blocks(world, found)
+    if world.validates_traces:
+        _judge_traces(world, found)
     return found
+
+
+def _judge_blocks(world: World, found: Figures) -> None:
+    history = History()
+    for path in world.folder.glob("*.log"):
+        text = path.read_text(encoding="utf-8", errors="replace")
+        history.add_log(path.stem, text)
+        found.transfers += text.count("\ntransferred ")
+    found.blocks = len(history.blocks)
+    found.paused_overlaps, problems = judge_blocks(history)
+    found.problems += problems
 
 
 def _judge_writes(world: World, found: Figures, owners: dict[int, str]) -> None:

@@ -28,6 +28,7 @@ add table inet chaos
 add chain inet chaos in { type filter hook input priority 0; }
 flush chain inet chaos in
 """
+REFUSAL = f"add rule inet chaos in tcp dport {PORT} reject with tcp reset\n"
 
 
 class NamespaceError(Exception):
@@ -117,6 +118,8 @@ class Namespaces:
         ]
         if self.delays or self.losses:
             found.append(Fault("packets lost", 1, self._lossy))
+        if self.losses:
+            found.append(Fault("connections refused", 1, self._refuse))
         return found
 
     async def mend(self) -> None:
@@ -188,6 +191,11 @@ class Namespaces:
         self.slow.add(node)
         how = ("netem", "loss", f"{percent}%")
         return self._try("tc", "-n", self._inside(node), "qdisc", "replace", "dev", "eth0", "root", *how)
+
+    async def _refuse(self) -> bool:
+        node = self.random.randrange(self.count)
+        self.lossy.add(node)
+        return self._try("ip", "netns", "exec", self._inside(node), "nft", "--file", "-", text=LOSSES + REFUSAL)
 
     def _lose(self, node: int, percent: int) -> bool:
         """So many of a hundred packets to a node are lost."""

@@ -90,6 +90,7 @@ class Proxies:
     random: Random
     ports: list[int] = field(default_factory=list)
     links: dict[tuple[int, int], Link] = field(default_factory=dict)
+    running: set[int] = field(default_factory=set)
     told = ("proxies on loopback, which lose whole connections, and no packets",)
 
     async def open(self) -> None:
@@ -112,11 +113,13 @@ class Proxies:
         return []
 
     async def started(self, node: int) -> None:
+        self.running.add(node)
         for (_, to), link in self.links.items():
             if to == node:
                 await link.up()
 
     async def ended(self, node: int) -> None:
+        self.running.discard(node)
         for (_, to), link in self.links.items():
             if to == node:
                 link.down()
@@ -128,12 +131,15 @@ class Proxies:
             Fault("network split", 1, self._split),
             Fault("connections dropped", 2, self._drop),
             Fault("link slow", 1, self._slow),
+            Fault("connections refused", 1, self._refuse),
         ]
 
     async def mend(self) -> None:
         for link in self.links.values():
             link.heal()
             link.delay = 0.0
+        for node in sorted(self.running):
+            await self.started(node)
 
     async def close(self) -> None:
         for link in self.links.values():
@@ -159,6 +165,13 @@ class Proxies:
     async def _split(self) -> bool:
         some = set(self.random.sample(range(self.count), self.random.randint(1, self.count - 1)))
         return self._cut([link for (one, other), link in self.links.items() if (one in some) != (other in some)])
+
+    async def _refuse(self) -> bool:
+        node = self.random.randrange(self.count)
+        for (_, to), link in self.links.items():
+            if to == node:
+                link.down()
+        return node in self.running
 
     async def _drop(self) -> bool:
         return self._link().drop()

@@ -25,6 +25,8 @@ APPLICATION = ("tests.chaos.application",)
 FAULTS_A_SECOND = 4.0
 SETTLING_SECONDS = 30.0
 TOLD_LINES = 20
+TIMERS = (("150 ms .. 300 ms", "50 ms"), ("80 ms .. 160 ms", "20 ms"), ("400 ms .. 600 ms", "50 ms"))
+"""The election timeouts and heartbeat intervals that a node may have. It starts with the first."""
 
 
 @dataclass
@@ -47,6 +49,9 @@ class World:
     mended: int = 0
     seconds: float = 0.0
     problems: list[str] = field(default_factory=list)
+    timers: dict[int, tuple[str, str]] = field(default_factory=dict)
+    validates_traces = True
+    """False if nodes rejoin, which changes their durable state in a way that the spec does not describe."""
 
     @property
     def writes(self) -> Path:
@@ -108,9 +113,10 @@ class World:
         trace = "" if self.disks.pipes else f'trace = "{self.trace(node)}"\n'
         founded = f"founders = {json.dumps(founders)}\n" if founders else ""
         listed = "".join(f'{name} = "{where}"\n' for name, where in members.items())
+        election, heartbeat = self.timers.get(node, TIMERS[0])
         path.write_text(
             f'cluster = "chaos"\nnode = "{self.name(node)}"\nstate = "{self.disks.state(node)}"\ninsecure = true\n'
-            f'{trace}{founded}[members]\n{listed}[timers]\nelection = "150 ms .. 300 ms"\nheartbeat = "50 ms"\n',
+            f'{trace}{founded}[members]\n{listed}[timers]\nelection = "{election}"\nheartbeat = "{heartbeat}"\n',
             encoding="utf-8",
         )
         return path
@@ -120,8 +126,24 @@ class World:
         if process is None:
             return False
         process.kill()
+        self._report(node, "killed")
         await self._ended(node)
         return True
+
+    def _report(self, node: int, event: str) -> None:
+        with self.log(node).open("a", encoding="utf-8") as log:
+            log.write(f"\n{event} {time.monotonic():.6f}\n")
+
+    async def change_timers(self) -> bool:
+        node = self.random.randrange(self.count)
+        if not await self.kill(node):
+            return False
+        self.timers[node] = self.random.choice(TIMERS)
+        self.reconfigure(node)
+        return await self.start(node)
+
+    def reconfigure(self, node: int) -> None:
+        """Write the configuration of a node again, unless every start does that."""
 
     async def _ended(self, node: int) -> None:
         """Clears up after a process that has ended, or is about to."""
@@ -150,6 +172,7 @@ class World:
         node = self.random.randrange(self.count)
         if node not in self.running or node in self.paused:
             return False
+        self._report(node, "paused")
         self.running[node].send_signal(signal.SIGSTOP)
         self.paused.add(node)
         return True
@@ -157,6 +180,7 @@ class World:
     def resume(self, node: int) -> None:
         if node in self.paused:
             self.running[node].send_signal(signal.SIGCONT)
+            self._report(node, "resumed")
             self.paused.discard(node)
 
     async def mend(self) -> None:
@@ -176,6 +200,7 @@ class World:
         faults = [
             Fault("node killed", 3, lambda: self.kill(self.random.randrange(self.count))),
             Fault("node paused", 2, self.pause),
+            Fault("timers changed", 1, self.change_timers),
             *self.network.faults(),
             *self.disks.faults(),
             *self.more_faults(),

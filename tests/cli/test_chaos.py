@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.__main__ import Request, suffer
+from tests.chaos.blocks import History, judge_blocks
 from tests.chaos.disks import DiskImageError
 from tests.chaos.judgement import judged
 from tests.chaos.leftovers import RUN, mounts_under, namespaces_of, remove_leftovers, run_name
@@ -68,6 +69,34 @@ def test_chaos_run_has_no_split_brain(tmp_path: Path, seed: int) -> None:
     found = judged(asyncio.run(suffer(Request(tmp_path, 8.0, seed, network="proxy", disks=disks))))
     assert found.problems == []
     assert found.tokens > 0
+    assert found.blocks > 0
+
+
+@pytest.mark.parametrize(
+    ("first_log", "explained", "problem_count"),
+    [
+        ("entered 1.0 1\nexited 2.0", 0, 0),
+        ("entered 1.0 1\nkilled 2.0", 0, 0),
+        ("entered 1.0 1\nexited 4.0", 0, 1),
+        ("entered 1.0 1\npaused 1.5\nresumed 2.0\nexited 4.0", 0, 1),
+        ("entered 1.0 1\npaused 2.5\nkilled 4.0", 1, 0),
+        ("entered 1.0 1\nstalled 3.5 1.0\nexited 4.0", 1, 0),
+        ("entered 1.0 3\nexited 2.0", 0, 1),
+    ],
+)
+def test_only_a_pause_excuses_an_overlap(first_log, explained, problem_count):
+    history = History()
+    history.add_log("node1", first_log)
+    history.add_log("node2", "entered 3.0 2\nexited 5.0")
+    count, problems = judge_blocks(history)
+    assert (count, len(problems)) == (explained, problem_count)
+
+
+@pytest.mark.slow
+def test_chaos_with_lost_disks_has_no_split_brain(tmp_path):
+    world = asyncio.run(suffer(Request(tmp_path, 12.0, 3, nodes=5, network="proxy", disks="sound", loses_disks=True)))
+    assert judged(world).problems == []
+    assert world.list_rejoin_seconds()
 
 
 @pytest.mark.external("network-tools", "mount")

@@ -1,0 +1,70 @@
+"""Find the leadership blocks that overlapped, from the events that the nodes and the run wrote to the logs.
+
+An event is a line `EVENT TIME [NUMBER]`, with the time on the machine's monotonic clock.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+
+EVENT = re.compile(r"^(entered|exited|stalled|paused|resumed|killed) ([0-9.]+)(?: ([0-9.]+))?$", re.MULTILINE)
+PAUSE_REACH_SECONDS = 0.1
+"""For how long after a pause a block may still be running because of it."""
+
+
+@dataclass
+class Block:
+    node: str
+    token: int
+    start: float
+    end: float = float("inf")
+
+
+@dataclass
+class History:
+    """The blocks of all nodes, and the intervals in which each node was stopped or its event loop did not run."""
+
+    blocks: list[Block] = field(default_factory=list)
+    pauses: dict[str, list[tuple[float, float]]] = field(default_factory=dict)
+
+    def add_log(self, node: str, text: str) -> None:
+        events = sorted((float(at), event, float(number or 0)) for event, at, number in EVENT.findall(text))
+        pauses = self.pauses.setdefault(node, [])
+        running: Block | None = None
+        paused_at: float | None = None
+        for at, event, number in events:
+            if event == "entered":
+                self.blocks.append(running := Block(node, int(number), at))
+            elif event == "stalled":
+                pauses.append((at - number, at))
+            elif event == "paused":
+                paused_at = at
+            if event in ("resumed", "killed") and paused_at is not None:
+                pauses.append((paused_at, at))
+                paused_at = None
+            if event in ("exited", "killed") and running is not None:
+                running.end, running = at, None
+
+    def was_paused(self, node: str, at: float) -> bool:
+        return any(start <= at <= end + PAUSE_REACH_SECONDS for start, end in self.pauses[node])
+
+
+def judge_blocks(history: History) -> tuple[int, list[str]]:
+    """Return the number of overlaps that a pause explains, and a description of every other fault."""
+    explained, problems = 0, []
+    running: Iterable[Block] = ()
+    highest = 0
+    for block in sorted(history.blocks, key=lambda block: block.start):
+        start = f"{block.node} entered a block with token {block.token} at {block.start:.3f}"
+        running = [other for other in running if other.end > block.start]
+        for other in running:
+            if history.was_paused(other.node, block.start):
+                explained += 1
+            else:
+                problems.append(f"{start}, but {other.node} ran with token {other.token} until {other.end:.3f}")
+        if block.token < highest:
+            problems.append(f"{start}, after a block with token {highest}")
+        running, highest = [*running, block], max(highest, block.token)
+    return explained, problems
