@@ -1,16 +1,21 @@
 """The programs and settings in the deployment guide."""
 
+import asyncio
+import contextlib
 import os
 import socket
 import subprocess
 import sys
 
 import pytest
+from fastapi import FastAPI
 
+import oneleader
 from oneleader import Election
 from tests.docs.markdown import blocks
 from tests.paths import ROOT
 from tests.support.ports import free_ports
+from tests.support.waiting import eventually_async
 
 FILES = {block.option("file"): block.text for block in blocks(ROOT / "docs/how-to/deploy.md")}
 
@@ -27,6 +32,30 @@ def test_program_leads_a_cluster_of_one(program, tmp_path):
             assert "fencing token" in process.stdout.readline()
         finally:
             process.kill()
+
+
+def test_fastapi_recipe_survives_an_exception_in_the_block(tmp_path, monkeypatch, caplog):
+    (port,) = free_ports(1)
+    (tmp_path / "node.toml").write_text(FILES["node.toml"].partition("node2")[0].replace("7101", str(port)))
+    monkeypatch.chdir(tmp_path)
+    tokens = []
+
+    async def work(token):
+        tokens.append(token)
+        if len(tokens) == 1:
+            raise OSError("the database is down")
+        await asyncio.Event().wait()
+
+    names = {"asyncio": asyncio, "contextlib": contextlib, "oneleader": oneleader, "FastAPI": FastAPI, "work": work}
+    exec(FILES["app.py"], names)
+
+    async def serve(app):
+        async with app.router.lifespan_context(app):
+            await eventually_async(lambda: len(tokens) >= 2)
+
+    asyncio.run(serve(names["app"]))
+    assert tokens[0] < tokens[1]
+    assert "the database is down" in caplog.text
 
 
 def test_statefulset_pod_finds_its_own_files(monkeypatch):
