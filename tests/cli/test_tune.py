@@ -15,6 +15,12 @@ from pathlib import Path
 import pytest
 from jsonschema import Draft202012Validator
 
+from oneleader import api
+from oneleader.api.generating import build_package
+from oneleader.cli.options.nodes import TuneOptions
+from oneleader.cli.tune import _plan_sweep
+from oneleader.tools.tune.pool import start_workers
+from oneleader.tools.tune.sweep import WINDOWS, measure_setting
 from tests.paths import ROOT
 from tests.support.commands import cli_command, run_cli
 
@@ -62,10 +68,20 @@ def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
     assert run(RAFT, *HARMLESS, "--json", "--jobs", "1").stdout == text
     assert run(RAFT, *HARMLESS, "--json", "--seed", "2").stdout != text
     done = run(RAFT, *HARMLESS, "--plot", str(tmp_path / "all.png"), "--progress")
-    assert "Recommended: election timeout 50 ms .. 100 ms, heartbeat 20 ms\n    [timers]\n" in done.stdout
+    assert done.stdout.startswith("Recommended: election timeout 50 ms .. 100 ms, heartbeat 20 ms\n    [timers]\n")
+    assert max(map(len, done.stdout.splitlines())) <= 120
     assert "No spurious election was observed" in done.stdout
     assert "(round 1, " in done.stderr
     assert (tmp_path / "all.png").read_bytes().startswith(b"\x89PNG")
+
+
+@pytest.mark.slow
+def test_default_timers_are_within_the_default_limit() -> None:
+    request, protocol = TuneOptions(), api.load("production")
+    parameters, (default, *_) = _plan_sweep(protocol, request)
+    with start_workers(protocol, build_package(protocol, "tuned", "oneleader.runtime").files, 1, None) as work:
+        measurement = measure_setting(work, parameters, default, 10, WINDOWS, 1, 0)
+    assert 0 < measurement.false_elections.per_day.high <= request.false_elections
 
 
 @pytest.mark.slow

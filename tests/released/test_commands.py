@@ -32,8 +32,9 @@ on the machine's load, so it became a limit on states."""
 API_DEFAULTS = {("compare", "--nodes"): ",".join(map(str, DEFAULT_NODES))}
 """Defaults that the API applies instead of the option parser. `--nodes` has no default if `--zones` is given."""
 
-NEW_DEFAULTS = {("compare", "--prove"): None}
-"""Defaults that changed in 0.2.0. `compare` now attempts a proof, but only an explicit `--prove` requires one."""
+NEW_DEFAULTS = {("compare", "--prove"): None, ("tune", "--false-elections"): 1.0}
+"""Defaults that have changed. `compare` now attempts a proof, but only an explicit `--prove` requires one. The earlier
+limit of `tune` rejected the default timers."""
 
 NOW_PRESENT = {("compare", ".sizes[].proof.solver"): "text"}
 """Keys that were null in the recordings and now have a value, which the released schemas allow. `compare` now proves

@@ -475,9 +475,9 @@ class TuneOptions:
     ] = None
     heartbeat: Annotated[
         str | None,
-        Option("Try these heartbeat intervals.", metavar="LIST", shown="1/2, 1/3, 1/5 and 1/10 of the minimum timeout"),
+        Option("Try these heartbeat intervals.", metavar="LIST", shown="2/5, 1/3, 1/5 and 1/10 of the minimum timeout"),
     ] = None
-    false_elections: Annotated[float, Option("Accept this many spurious elections per day.", metavar="N")] = 0.03
+    false_elections: Annotated[float, Option("Accept this many spurious elections per day.", metavar="N")] = 1.0
     seed: Annotated[int, Option("Set the random seed.", metavar="N")] = 1
     jobs: Jobs = None
     on: On = None
