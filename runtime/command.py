@@ -5,9 +5,15 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import math
 import signal
 from collections.abc import Callable
+from dataclasses import replace
 
+import msgspec
+
+from oneleader.runtime.config import Settings
+from oneleader.runtime.lease.terms import check_lease_terms
 from oneleader.runtime.node import Node
 from oneleader.runtime.process_tree import FORWARDED_SIGNALS, STOP_SIGNALS, Ending, ProcessTree
 from oneleader.runtime.process_tree import Command as Command
@@ -16,7 +22,7 @@ from oneleader.runtime.watchdog import enforce_exit_deadline
 log = logging.getLogger("oneleader")
 
 START_DELAY_FACTOR = 1.25
-"""A new leader waits this multiple of the grace period before it starts the command.
+"""Without the lease layer, a new leader waits this multiple of the grace period before it starts the command.
 
 The margin allows for clock and scheduling delays while the previous leader's command exits.
 """
@@ -26,6 +32,15 @@ MIN_WATCHDOG_SECONDS = 0.5
 The thread waits for the grace period if that is longer. It is needed because a blocked event loop, for example one that
 waits for a disk, cannot stop the command.
 """
+
+
+def allow_for_grace(settings: Settings, command: Command) -> Settings:
+    """Return `settings` with the command's grace period added to the cleanup time. May raise `ConfigError`."""
+    if settings.lease_terms is None or settings.config.exclusive is False:
+        return settings
+    terms = replace(settings.lease_terms, cleanup=settings.lease_terms.cleanup + command.grace)
+    check_lease_terms(terms)
+    return msgspec.structs.replace(settings, lease_terms=terms)
 
 
 async def run_while_leading(node: Node, command: Command, reload: Callable[[], None]) -> int:
@@ -92,18 +107,20 @@ class CommandSupervisor:
         Return its exit status as a shell would report it.
         """
         me, name = self._node.settings.me, self._command.line[0]
-        delay = START_DELAY_FACTOR * self._command.grace
         log.info("%s will run %s whenever it is the leader", me, name)
         while self._stop_status is None:
             token = self._node.token()
             if token is None:
                 await self._wait_for_change()
                 continue
+            exclusivity = self._node.describe_exclusivity()
+            delay = 0.0 if exclusivity and exclusivity.in_force else START_DELAY_FACTOR * self._command.grace
             if delay:
                 reason = "so that a previous leader's command can exit first (see --grace)"
                 log.info("%s is waiting %g s before it starts %s, %s", me, delay, name, reason)
             if await self._stays_leader(token, delay):
-                status = await self._run(token)
+                with self._node.blocks.track(token):
+                    status = await self._run(token)
                 if status is not None:
                     return status
         return self._stop_status
@@ -131,7 +148,11 @@ class CommandSupervisor:
         Return its exit status, or None if it was stopped because leadership was lost.
         """
         me, name = self._node.settings.me, self._command.line[0]
-        self._tree = tree = ProcessTree(self._command, {"ONELEADER_TOKEN": str(token), "ONELEADER_NODE": str(me)})
+        deadline = self._node.replica.leads_until() if self._node.replica.is_exclusive else math.inf
+        variables = {"ONELEADER_TOKEN": str(token), "ONELEADER_NODE": str(me)}
+        self._tree = tree = ProcessTree(self._command, variables, deadline)
+        if deadline != math.inf:  # The command is then stopped on time even if this process is paused.
+            self._node.on_renewal = lambda current, until: tree.extend(until) if current == token else None
         try:
             with enforce_exit_deadline(
                 max(MIN_WATCHDOG_SECONDS, self._command.grace),
@@ -150,6 +171,7 @@ class CommandSupervisor:
             return ending.status
         finally:
             self._tree, self._is_stopping = None, False
+            self._node.on_renewal = lambda _, __: None
             with contextlib.closing(tree):
                 tree.kill()
                 await self._wait_for_end(tree, lambda: True)

@@ -27,7 +27,7 @@ from oneleader.runtime.arguments import (
     parse_run,
 )
 from oneleader.runtime.at_work import run_node
-from oneleader.runtime.command import Command, run_while_leading
+from oneleader.runtime.command import Command, allow_for_grace, run_while_leading
 from oneleader.runtime.config import ConfigError, Settings, load_settings, read_settings, whom
 from oneleader.runtime.config_check import BAD_CONFIG, FAILED, report_checks
 from oneleader.runtime.coordination.addresses import CoordinationUrlError
@@ -79,7 +79,7 @@ def main(processes: Mapping[str, Process[Any, Any]], arguments: list[str] | None
     logging.basicConfig(level=level, stream=sys.stderr, format="%(asctime)s %(levelname)s %(message)s")
     read = partial(load_settings, options.config, processes, options.node)
     try:
-        settings = read()
+        settings = read() if command is None else allow_for_grace(read(), command)
     except ConfigError as problem:
         print(f"{name}: {problem}", file=sys.stderr)
         return BAD_CONFIG

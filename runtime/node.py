@@ -108,6 +108,8 @@ class Node:
         self.ignored = 0
         """The number of leadership blocks that kept running long after they were cancelled."""
         self._callbacks: list[Changed] = []
+        self.on_renewal: Callable[[int, float], None] = lambda _, __: None
+        """Receives the token and the end of confirmed leadership, whenever that may have moved."""
         self._failed = failed
         self.telling = LeaderAnnouncer(settings, replica, transport, self._loop)
         self.electorate: MembershipManager | None = None
@@ -415,6 +417,8 @@ class Node:
         self._start_cleanup()
         self._leads_until = self.replica.leads_until()
         self._led.update(now, self._leads_until)
+        if token is not None:
+            self.on_renewal(token, self._leads_until)
         if self.replica.withdrawn and self.replica.token is not None:
             self._loop.call_soon(self._resign_if_withdrawn)
         if self._check_handle is not None:

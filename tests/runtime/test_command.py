@@ -18,12 +18,14 @@ from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime.command import Command, run_while_leading
 from oneleader.runtime.main import BAD_CONFIG, NO_COMMAND, main
 from oneleader.runtime.node import NodeFailedError
+from oneleader.runtime.process import Name
 from oneleader.runtime.storage import StorageError
 from oneleader.runtime.threads import Election
 from tests.paths import ROOT
 from tests.runtime.leader_announcer_support import led_by_the_first
 from tests.runtime.node_support import settings
 from tests.runtime.threads_support import FOLLOWS, STANDS, others
+from tests.support.waiting import eventually_async
 
 __all__ = ["others"]  # a fixture
 
@@ -94,6 +96,14 @@ def test_process_group_is_killed_after_grace_period(
         assert process.wait() == 128 + signal.SIGINT
 
 
+@pytest.mark.usefixtures("others")
+def test_command_is_stopped_when_the_lease_of_a_paused_node_ends(tmp_path: Path, ports: list[int]) -> None:
+    with running(tmp_path, ports, "sh", "-c", TRAPS, grace="1 s") as process:
+        assert said(process) == "runs\n"
+        process.send_signal(signal.SIGSTOP)
+        assert said(process) == "told\n"
+
+
 def gone(pid: int) -> None:
     """Waits until a process is no more."""
     with contextlib.suppress(ProcessLookupError, FileNotFoundError):
@@ -118,18 +128,22 @@ def test_command_is_stopped_when_node_fails(tmp_path: Path, ports: list[int]) ->
     asyncio.run(main())
 
 
-def test_waits_before_the_command_are_logged(
-    tmp_path: Path, ports: list[int], caplog: pytest.LogCaptureFixture
+@pytest.mark.parametrize("is_guaranteed", [False, True])
+def test_command_is_delayed_only_without_the_guarantee(
+    is_guaranteed: bool, tmp_path: Path, ports: list[int], caplog: pytest.LogCaptureFixture
 ) -> None:
     async def main() -> None:
         async with led_by_the_first(tmp_path, ports) as cluster:
+            await eventually_async(lambda: cluster.nodes[1].status().exclusive.in_force)
+            if not is_guaranteed:
+                cluster.nodes[1].mode.record_connection(Name("node", 2), has_lease_layer=False)
             assert await run_while_leading(cluster.nodes[1], Command(("true",), 0.04), lambda: None) == 0
 
     with caplog.at_level("INFO", logger="oneleader"):
         asyncio.run(main())
     messages = [record.getMessage() for record in caplog.records if record.module == "command"]
     assert messages[0] == "node1 will run true whenever it is the leader"
-    assert messages[1].startswith("node1 is waiting 0.05 s before it starts true")
+    assert messages[1].startswith("node1 is waiting 0.05 s before it starts true") != is_guaranteed
 
 
 def test_command_is_killed_even_if_event_loop_is_blocked(tmp_path: Path, ports: list[int]) -> None:

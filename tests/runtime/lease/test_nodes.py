@@ -9,6 +9,7 @@ import time
 import pytest
 
 from oneleader import Election, Node
+from oneleader.runtime.command import Command, allow_for_grace, run_while_leading
 from oneleader.runtime.lease import layer
 from oneleader.runtime.metrics import metrics_of
 from tests.runtime.lease.cluster_support import Cluster, open_cluster
@@ -158,6 +159,32 @@ def test_successor_waits_for_a_thread_to_leave_its_block(way, tmp_path):
             assert [other.token() for other in others] == [None, None]
         stop.join()
         assert eventually(lambda: max(election.token() or 0 for election in elections) or None) > leading.token
+
+
+def test_successor_waits_for_the_command_of_run(tmp_path):
+    script = (
+        f"cd {tmp_path}; trap 'while [ ! -e may-end ]; do sleep 0.02; done; exit' TERM; touch runs; sleep 999 & wait"
+    )
+    command = Command(("sh", "-c", script), 60.0)
+
+    async def main():
+        async with open_cluster(tmp_path, cleanup=LONG_CLEANUP) as cluster:
+            await cluster.start_all(works=False)
+            name, token = await cluster.wait_for_leader()
+            node = cluster.nodes[name]
+            assert allow_for_grace(node.settings, command).lease_terms.cleanup == 120.0
+            await eventually_async(lambda: node.status().exclusive.in_force)
+            running = asyncio.create_task(run_while_leading(node, command, lambda: None))
+            await eventually_async((tmp_path / "runs").exists)
+            node.resign()
+            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            await asyncio.sleep(0.2)
+            assert [other.token() for other in cluster.nodes.values() if other.token()] == []
+            (tmp_path / "may-end").touch()
+            await asyncio.wait_for(cluster.wait_for_leader(above=token), 30)
+            running.cancel()
+
+    asyncio.run(main())
 
 
 def test_election_can_be_closed_from_its_own_block(tmp_path):
