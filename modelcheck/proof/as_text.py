@@ -340,10 +340,12 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     problems = (*result.wrong, *result.open)
     more = [f"and {len(problems) - MAX_PROBLEMS} more"] if len(problems) > MAX_PROBLEMS else []
     yield from format_section("Problems", [*problems[:MAX_PROBLEMS], *more])
-    is_partial = result.left_open and result.holds
-    yield f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}" + (
-        ", but covers only some properties" if is_partial else ""
-    )
+    verdict = f"{result.protocol}: {RECHECK_VERDICTS[recheck_answer(result)]}"
+    if result.holds and not result.claims:
+        verdict += ", but covers none of the spec's own properties"
+    elif result.holds and result.left_open:
+        verdict += ", but covers only some properties"
+    yield verdict
 
 
 def _list_unclaimed(result: CertificateVerdict) -> Iterator[str]:

@@ -58,9 +58,12 @@ class Proof:
 
     @property
     def is_certifiable(self) -> bool:
-        """Whether a size or a guarantee is proved."""
+        """Whether a size is proved, or a guarantee for changing members, whose own invariant the search cannot find.
+
+        Any other spec gets no certificate without a size, so that a script cannot take it for proved.
+        """
         is_any_size_proved = any(size.proved for part in self.parts for size in part.sizes)
-        return is_any_size_proved or any(not result.unmet for result in self.guarantees)
+        return is_any_size_proved or any(not result.unmet and result.largest for result in self.guarantees)
 
     @property
     def parts(self) -> tuple[Proof, ...]:

@@ -28,6 +28,14 @@ def test_cvc5_confirms_both_guarantees(tmp_path):
     assert result.problems == []
     assert [entry["name"] for entry in result.to_json()["guarantees"]] == ["one-leader-at-a-time", "rejoin"]
     assert "one_leader_per_token" in result.not_decided
+    assert "covers none" in result.to_text().splitlines()[-1]
+
+
+@pytest.mark.parametrize(("largest", "is_certifiable"), [(None, False), (5, True)])
+def test_only_changing_members_get_a_certificate_without_a_proved_size(largest, is_certifiable):
+    proof = make_unattempted_proof(api.parse(RAFT), ProofOptions((3,)))
+    proof = replace(proof, guarantees=(GuaranteeResult(Guarantee.EXCLUSIVE, "", largest),))
+    assert proof.is_certifiable is is_certifiable
 
 
 @pytest.mark.slow
