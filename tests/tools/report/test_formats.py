@@ -2,7 +2,8 @@
 
 `formats/` holds a certificate of version 3 and a report of format 2, from `prove --sizes 2 --out` and `report`. The
 report is stored without its style sheets and script, which may change within a format. It also holds format 1 reports
-of specs without generated code, written by release debf372c, which `tests/released` does not have."""
+of specs without generated code, written by release debf372c, which `tests/released` does not have.
+The certificate of version 4 claims only the guarantees of `raft`, and the report of format 3 is complete."""
 
 from __future__ import annotations
 
@@ -17,7 +18,7 @@ from oneleader.build_id import describe_build
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.properties import group_properties
-from oneleader.tools.report.verify import ASSET, parse_report
+from oneleader.tools.report.verify import ASSET, RELEASED_ASSETS, _hash_assets, parse_report
 from tests.modelcheck.proof.certificate.write_support import changed
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 
@@ -101,4 +102,18 @@ def test_format_1_report_cannot_claim_to_be_from_this_build(tmp_path: Path) -> N
 @pytest.mark.parametrize("name", ["report-v1-timed", "report-v1-given"])
 def test_format_1_report_with_omitted_sections_holds(name: str, tmp_path: Path) -> None:
     status, output = check_report(read_fixture(name), tmp_path)
+    assert status == 0, output
+
+
+@pytest.mark.slow
+def test_version_4_certificate_holds(tmp_path: Path) -> None:
+    status, result = recheck(unpack(FORMATS / "certificate-v4.tar.xz", tmp_path))
+    assert (status, len(result["guarantees"])) == (0, 2)
+
+
+@pytest.mark.slow
+def test_format_3_report_holds_once_its_assets_are_released(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    html = read_fixture("report-v3")
+    monkeypatch.setitem(RELEASED_ASSETS, parse_report(html).report.made_by, _hash_assets(html))
+    status, output = check_report(html, tmp_path)
     assert status == 0, output
