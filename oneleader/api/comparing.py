@@ -32,7 +32,7 @@ from oneleader.tools.compare.trials import Plan
 from oneleader.tools.compare.zones import Layout
 from oneleader.tools.tune.distributions import DistributionError, parse_distribution
 from oneleader.tools.tune.distributions import read_round_trips as measured_times
-from oneleader.tools.tune.world import World
+from oneleader.tools.tune.world import World, choose_default_lease
 
 VIOLATED, UNKNOWN = 1, 3
 PACKAGE = "compared"
@@ -270,7 +270,11 @@ def _build_world(
             else measured_times(Path(round_trips), "round_trips")
         )
         return World(
-            delay=delays, loss=loss, store=parse_distribution(store, "store"), in_order=not protocol.network.reordering
+            delay=delays,
+            loss=loss,
+            store=parse_distribution(store, "store"),
+            in_order=not protocol.network.reordering,
+            lease=choose_default_lease(protocol),
         )
     except DistributionError as problem:
         argument, _, message = str(problem).partition(": ")

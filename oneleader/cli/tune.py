@@ -34,7 +34,7 @@ from oneleader.tools.tune.settings import Setting, list_settings
 from oneleader.tools.tune.sweep import Progress, explore, find_pareto_front
 from oneleader.tools.tune.timer_roles import Roles, TimerRolesError, infer_timer_roles
 from oneleader.tools.tune.validation import Verdict, choose_and_validate
-from oneleader.tools.tune.world import Pauses, World
+from oneleader.tools.tune.world import Pauses, World, choose_default_lease
 
 PACKAGE = "tuned"
 DEFAULT_LOSS_PROBABILITY = 0.001
@@ -172,6 +172,7 @@ def _build_world(protocol: Protocol, request: TuneOptions) -> World:
         pauses,
         in_order=not network.reordering,
         seen=request.crash_is_seen,
+        lease=choose_default_lease(protocol),
     )
 
 

@@ -33,6 +33,8 @@ def describe_world(world: World) -> str:
         parts.append("no process pauses")
     else:
         parts.append(f"process pauses of {pauses.lasting} about every {format_seconds(pauses.apart)}")
+    if world.lease is not None:
+        parts.append(f"one leader at a time, with {format_seconds(world.lease.cleanup)} for cleanup")
     return "; ".join(parts)
 
 

@@ -34,7 +34,7 @@ class Election:
     """The outcome of one leader crash.
 
     `seconds` runs from the crash until a new leader is confirmed. If the spec has `confirmed by`, that takes replies
-    from a quorum. Otherwise it is enough that the leader condition holds.
+    from a quorum, and with the lease layer also their grants. Otherwise it is enough that the leader condition holds.
     """
 
     seconds: float
@@ -85,6 +85,7 @@ class Trial:
             timers,
             lambda random: draw(world.store, random),
             started=False,
+            lease=world.lease,
         )
         for sender, receiver in permutations(self.cluster.members, 2) if world.distances else ():
             distance = world.distances[sender.number][receiver.number]

@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
+from oneleader.runtime.simulation.cluster import LeaseSettings
+from oneleader.spec.protocol import Protocol
 from oneleader.tools.tune.distributions import Constant, Distribution, Uniform, scale_distribution
 
 SOME_DELAY = Uniform(0.0005, 0.001)
@@ -44,6 +46,8 @@ class World:
     """The mean time between an application's requests for leadership, in protocols that have such requests."""
     distances: tuple[tuple[float, ...], ...] = ()
     """The one-way latency that is added between two processes, indexed by their numbers. It is empty for one site."""
+    lease: LeaseSettings | None = None
+    """The settings of the lease layer, for which a new leader has to wait. None measures the spec's election alone."""
 
     def delay_of(self, number: float) -> float:
         """Map a uniform number in [0, 1] to a delay. Smaller numbers give longer delays, and below `loss`, infinity."""
@@ -61,3 +65,8 @@ class World:
             distances=tuple(tuple(factor * seconds for seconds in row) for row in self.distances),
             pauses=Pauses(pauses.apart, scale_distribution(pauses.lasting, factor)) if pauses is not None else None,
         )
+
+
+def choose_default_lease(protocol: Protocol) -> LeaseSettings | None:
+    """Return the settings of the lease layer on a node that is deployed without configuration, if it has that layer."""
+    return None if protocol.leader is None or protocol.leader.confirmed_by is None else LeaseSettings()
