@@ -30,6 +30,21 @@ groups:
           summary: A node of raft-election has stopped or cannot be reached.
           description: Check its log for the cause. Do not delete its state file.
 
+      - alert: NodeCannotRejoin
+        expr: oneleader_rejoining{job="raft-election"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of raft-election has lost its state and has not rejoined.
+          description: The field `rejoining` of its /status names the members that it is waiting for.
+
+      - alert: CleanupOverrun
+        expr: increase(oneleader_cleanup_overruns_total{job="raft-election"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A leader of raft-election stopped its work too late, so it may have overlapped with the next one.
+          description: Make the leadership block end sooner, or raise the setting `cleanup`.
+
       - alert: LeaderChangesOften
         expr: max(changes(oneleader_leader_changed_timestamp_seconds{job="raft-election"}[1h])) > 10
         labels: {severity: warning}
