@@ -26,24 +26,36 @@ from random import Random
 
 from bench.failover_tables import OURS, Results, evaluate_goals, headline, shown
 from bench.measure import describe_machine
-from bench.members import DEFAULT_TIMERS, NoLeaderError, System, Timers, etcd, etcd_version, oneleader, start_cluster
+from bench.members import (
+    DEFAULT_TIMERS,
+    NO_CLEANUP,
+    NOT_EXCLUSIVE,
+    NoLeaderError,
+    System,
+    Timers,
+    etcd,
+    etcd_version,
+    oneleader,
+    start_cluster,
+)
 from bench.tables import document
 from bench.trials import ALONE, CUT_OFF, END, FLAP, KILL, STOP, Trial, flap_links, run_trial, start_proxies
 from tests.support.ports import free_ports
 
 COMMAND = "python -m bench.failover"
-TIMERS = (DEFAULT_TIMERS, Timers(50, 100, 15))
-"""In milliseconds. The heartbeat interval must be less than half of the shortest election timeout.
-
-Otherwise a single lost message triggers an election.
-"""
 ETCD_HEARTBEAT_MS, ETCD_ELECTION_MS = 10, 50
 """The shortest timers that etcd accepts. Its election timeout must be at least five heartbeats."""
+SETUPS = (
+    (DEFAULT_TIMERS, ""),
+    (DEFAULT_TIMERS, NOT_EXCLUSIVE),
+    (Timers(ETCD_ELECTION_MS, 2 * ETCD_ELECTION_MS, ETCD_HEARTBEAT_MS), NO_CLEANUP),
+)
+"""The timers and modes to measure. The last one equals etcd's timers."""
 KINDS = (KILL, STOP, END, CUT_OFF)
 
 
 def list_systems(nodes: Sequence[int], with_etcd: bool) -> list[System]:
-    ours = [oneleader(size, timers) for size in nodes for timers in TIMERS]
+    ours = [oneleader(size, timers, mode=mode) for size in nodes for timers, mode in SETUPS]
     return [*ours, *(etcd(size, ETCD_HEARTBEAT_MS, ETCD_ELECTION_MS) for size in nodes if with_etcd)]
 
 

@@ -7,11 +7,14 @@ import statistics
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from bench.members import NO_CLEANUP
 from bench.tables import markdown_table
 from bench.trials import ALONE, CUT_OFF, END, FLAP, FLAP_SECONDS, KILL, STOP, Trial
 
 OURS = "oneleader"
 KINDS = (KILL, STOP, END)
+ETCD_RATIOS = {KILL: 1.25, STOP: 1.25, END: 1.0}
+"""The goals for three nodes with the timers of etcd, as multiples of its median."""
 
 
 @dataclass(frozen=True)
@@ -151,4 +154,14 @@ def evaluate_goals(trials: Sequence[Trial]) -> tuple[Goal, ...]:
         terms, alone = sum(trial.terms for trial in flaps), sum(trial.terms for trial in ours if trial.how == ALONE)
         text = f"{terms}; {alone} in the control runs"
         verdicts.append(Goal("broken connections to a live leader cause no election", text, terms == 0))
-    return tuple(verdicts)
+    return (*verdicts, *_compare_with_etcd(trials))
+
+
+def _compare_with_etcd(trials: Sequence[Trial]) -> Iterator[Goal]:
+    for how, limit in ETCD_RATIOS.items():
+        measured = [trial for trial in trials if (trial.nodes, trial.how) == (3, how)]
+        ours = list_failover_times([trial for trial in measured if trial.system.endswith(NO_CLEANUP)])
+        theirs = list_failover_times([trial for trial in measured if trial.system.startswith("etcd")])
+        if ours and theirs:
+            ratio = statistics.median(ours) / statistics.median(theirs)
+            yield Goal(f"{how}, 3 nodes, equal timers: at most {limit:g} times etcd", f"{ratio:.2f}", ratio <= limit)

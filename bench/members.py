@@ -21,6 +21,9 @@ from oneleader.generated.production.node import PROCESS
 PACKAGE = "oneleader.generated.production"
 STATUS_REQUEST = b"GET /status HTTP/1.1\r\nHost: x\r\n\r\n"
 ETCD_STATUS_REQUEST = b"POST /v3/maintenance/status HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}"
+NO_CLEANUP, NOT_EXCLUSIVE = "no cleanup", "not exclusive"
+MODES = {"": "", NO_CLEANUP: 'cleanup = "0 ms"\n', NOT_EXCLUSIVE: "exclusive = false\n"}
+"""The settings of the lease layer that a cluster can be measured with."""
 POLL_SECONDS = 0.02
 """The polling interval outside measurements."""
 REQUEST_ERRORS = (OSError, EOFError, ValueError, KeyError, TimeoutError, asyncio.LimitOverrunError)
@@ -89,13 +92,14 @@ def config_text(
     timers: Timers,
     hints: bool = True,
     traced: bool = False,
+    settings: str = "",
 ) -> str:
     """Return the configuration of node `number` (from 1), given all members' addresses and its directory."""
     named = "".join(f'node{each} = "{address}"\n' for each, address in enumerate(members, start=1))
     trace = f'trace = "{folder}/trace.ndjson"\n' if traced else ""
     return (
         f'cluster = "bench"\nnode = "node{number}"\nstate = "{folder}/state.db"\nhttp = "{http}"\n'
-        f"hints = {'true' if hints else 'false'}\n{trace}[members]\n{named}[timers]\n"
+        f"hints = {'true' if hints else 'false'}\n{trace}{settings}[members]\n{named}[timers]\n"
         f'election = "{timers.shortest} ms .. {timers.longest} ms"\nheartbeat = "{timers.heartbeat} ms"\n'
     )
 
@@ -112,15 +116,18 @@ def parse_status(body: bytes) -> View:
     return View(status["node"], status["node"] if leads else None, status["state"]["term"], settled)
 
 
-def oneleader(size: int, timers: Timers, hints: bool = True, traced: bool = False) -> System:
+def oneleader(size: int, timers: Timers, hints: bool = True, traced: bool = False, mode: str = "") -> System:
+    """Describe a Oneleader cluster. `mode` is a key of `MODES`."""
+
     def command(folder: Path, me: int, ports: Sequence[int], reach: Callable[[int, int], int]) -> list[str]:
         members = [f"127.0.0.1:{ports[2 * me] if each == me else reach(me, each)}" for each in range(size)]
         http = f"127.0.0.1:{ports[2 * me + 1]}"
         file = folder / "node.toml"
-        file.write_text(config_text(me + 1, members, folder, http, timers, hints, traced), encoding="utf-8")
+        text = config_text(me + 1, members, folder, http, timers, hints, traced, MODES[mode])
+        file.write_text(text, encoding="utf-8")
         return node_command(file)
 
-    label = f"oneleader {timers}{'' if hints else ', no hints'}"
+    label = f"oneleader {timers}{'' if hints else ', no hints'}{mode and ', '}{mode}"
     return System(label, size, timers.longest / 1000, command, STATUS_REQUEST, parse_status)
 
 

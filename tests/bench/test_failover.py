@@ -56,6 +56,12 @@ def test_goals_fail_on_any_bad_oneleader_trial() -> None:
         assert [goal.holds for goal in evaluate_goals((*TRIALS, spoiled))].count(False) == 1
 
 
+@pytest.mark.parametrize(("milliseconds", "holds"), [(62.0, True), (63.0, False)])
+def test_failover_with_equal_timers_is_compared_with_etcd(milliseconds, holds):
+    ours = Trial("oneleader 50-100/10, no cleanup", 3, KILL, milliseconds, 1, 2.0)
+    assert all(goal.holds for goal in evaluate_goals((*TRIALS, ours))) == holds
+
+
 def test_percentiles_and_longest_timeout() -> None:
     assert [nearest_rank_quantile([float(n) for n in range(1, 101)], of) for of in (0.0, 0.95, 1.0)] == [
         1.0,
@@ -86,7 +92,7 @@ def test_node_and_etcd_status_are_parsed() -> None:
 
 def test_etcd_is_measured_at_each_size_or_not_at_all() -> None:
     assert [one.size for one in list_systems((3, 5), True) if one.label.startswith("etcd")] == [3, 5]
-    assert len(list_systems((3, 5), False)) == 4
+    assert len(list_systems((3, 5), False)) == 6
 
 
 @pytest.mark.slow
