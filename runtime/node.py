@@ -143,7 +143,8 @@ class Node:
                 await self.changed()
             term = Term(self, ends_process_after)
             yield term
-            while self.token() == term.token:  # the term was kept, or other blocks use it: wait for the next one
+            # The term was kept, or other blocks use it. A lease that lapsed and was renewed needs a new block instead.
+            while self.token() == term.token and not term.is_lost:
                 await self.changed()
 
     def on_change(self, callback: Changed) -> None:

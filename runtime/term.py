@@ -52,7 +52,8 @@ class Term:
         self._cleanups = contextlib.ExitStack()
         """Cleanups to run when the block ends."""
         self._task: asyncio.Task[Any] | None = None
-        self._lost = False
+        self.is_lost = False
+        """Whether the block was cancelled because leadership was lost."""
         self._entered_at = 0.0
         self.kept = False
         self.token = 0
@@ -85,7 +86,7 @@ class Term:
         self._node.unwatch(self)
         if isinstance(error, Exception):
             self._node.report_exception(error)
-        if not self._lost or self._task is None:
+        if not self.is_lost or self._task is None:
             immediate = kind is None and time.monotonic() - self._entered_at < IMMEDIATE_RETURN_SECONDS
             self.resigned_immediately = await self._node.left(self) and immediate
             if self.resigned_immediately and self.warns:  # last, because a filter can turn the warning into an error
@@ -106,8 +107,8 @@ class Term:
         """Return whether the term continues under the node's current `token`. If not, cancel its block."""
         if token == self.token:
             return True
-        if self._task is not None and not self._lost:
-            self._lost = True
+        if self._task is not None and not self.is_lost:
+            self.is_lost = True
             self._task.cancel("leadership was lost")
             overdue = asyncio.get_running_loop().call_later(OVERDUE_SECONDS, self._node.overdue, self)
             self._cleanups.callback(overdue.cancel)

@@ -85,6 +85,23 @@ def test_block_that_never_ends_does_not_stop_the_cluster(tmp_path, monkeypatch):
     asyncio.run(main())
 
 
+def test_block_runs_again_if_the_lease_is_renewed_during_its_cleanup(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, 1) as cluster:
+            await cluster.start_all()
+            await eventually_async(lambda: cluster.events)
+            cluster.may_end["node1"] = False
+            node = cluster.nodes["node1"]
+            node.replica.lease.until = float("-inf")
+            node.look()
+            _, token = await cluster.wait_for_leader()
+            cluster.may_end["node1"] = True
+            await asyncio.wait_for(eventually_async(lambda: len(cluster.events) >= 3), 30)
+            assert cluster.events[:3] == [("enter", token), ("exit", token), ("enter", token)]
+
+    asyncio.run(main())
+
+
 def crash(node):
     """Stop a node as SIGKILL would, so that it neither releases its grants nor stores its promise."""
     node.replica.lease.close()
