@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
 from contextlib import contextmanager, suppress
 from itertools import islice
-from multiprocessing import active_children, get_context, parent_process
+from multiprocessing import get_context, parent_process
+from multiprocessing.process import BaseProcess
 from threading import Thread
 from typing import Any, Literal, TypeVar
 
@@ -68,18 +69,22 @@ def process_pool(
         stop_signal: The signal for calls that are still running at the end. Pass SIGINT for calls that must clean up;
             they have to install a handler for it.
     """
-    earlier_children = set(active_children())
     executor = ProcessPoolExecutor(count, get_context(start_method), _start_worker, (initializer, arguments))
     try:
         yield ProcessPool(executor)
     finally:
         with suspend_alarms():
-            for worker in set(active_children()) - earlier_children:
+            for worker in _list_live_workers(executor):
                 assert worker.pid is not None
                 with suppress(ProcessLookupError):
                     os.kill(worker.pid, stop_signal)
             _close_result_writer(executor)
             executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
+
+
+def _list_live_workers(executor: ProcessPoolExecutor) -> list[BaseProcess]:
+    """Return the pool's own workers. Other children of this process may belong to the embedding program."""
+    return [worker for worker in list(executor._processes.values()) if worker.is_alive()]
 
 
 def _close_result_writer(executor: ProcessPoolExecutor) -> None:

@@ -12,8 +12,8 @@ from oneleader.modelcheck.checkpoint.result_cache import always, map_cached
 
 WORKER_PROCESSES = 2
 
-_function_stack: list[Callable[[Any], Any]] = []
-"""The functions being mapped. Forked workers inherit this list, so the functions need not be picklable."""
+_worker_function: Callable[[Any], Any]
+"""The function that this worker process maps. It is inherited in the fork, so it need not be picklable."""
 _is_on_a_cluster = False
 
 Given = TypeVar("Given")
@@ -30,18 +30,19 @@ def map_forked(
 
     If `about` is given, the results that satisfy `is_final` are cached under that key and the item.
     """
-    _function_stack.append(work)
-    try:
-        with process_pool(WORKER_PROCESSES) as pool:
-            if about is None:
-                return list(pool.map(_call_inherited, of))
-            return list(map_cached(about, of, lambda remaining: pool.map(_call_inherited, remaining), is_final))
-    finally:
-        _function_stack.pop()
+    with process_pool(WORKER_PROCESSES, _set_worker_function, (work,)) as pool:
+        if about is None:
+            return list(pool.map(_call_worker_function, of))
+        return list(map_cached(about, of, lambda remaining: pool.map(_call_worker_function, remaining), is_final))
 
 
-def _call_inherited(item: Any) -> Any:
-    return _function_stack[-1](item)
+def _set_worker_function(work: Callable[[Any], Any]) -> None:
+    global _worker_function
+    _worker_function = work
+
+
+def _call_worker_function(item: Any) -> Any:
+    return _worker_function(item)
 
 
 @contextmanager

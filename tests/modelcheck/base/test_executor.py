@@ -7,13 +7,14 @@ import sys
 import time
 from concurrent.futures.process import BrokenProcessPool
 from itertools import count, islice
-from multiprocessing import active_children
-from threading import Thread, current_thread, main_thread
+from multiprocessing import active_children, get_context
+from threading import Barrier, Thread, current_thread, main_thread
 
 import pytest
 
 from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.proof.parallel import map_forked
 from tests.paths import ROOT
 
 ORPHANS = """
@@ -93,3 +94,35 @@ def test_pool_ends_while_a_worker_is_sending_its_result():
         future = pool.submit(write_part_of_a_result, pool._executor._result_queue._writer.fileno(), writer)
         assert written.read(1) == b"x"
     assert isinstance(future.exception(), BrokenProcessPool)
+
+
+def test_pool_spares_a_child_that_the_program_started_meanwhile():
+    child = get_context("fork").Process(target=time.sleep, args=(600,))
+    try:
+        with process_pool(1) as pool:
+            child.start()
+            assert pool.submit(abs, -1).result() == 1
+        child.terminate()
+        child.join()
+        assert child.exitcode == -signal.SIGTERM
+    finally:
+        child.kill()
+
+
+def test_two_threads_map_different_functions():
+    both_started, results = Barrier(2), {}
+
+    class Items(list):
+        def __iter__(self):
+            both_started.wait()
+            return super().__iter__()
+
+    def multiply(factor):
+        results[factor] = map_forked(lambda number: factor * number, Items([1, 2]))
+
+    threads = [Thread(target=multiply, args=(factor,)) for factor in (10, 100)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert results == {10: [10, 20], 100: [100, 200]}
