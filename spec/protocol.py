@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from enum import Enum
+from typing import assert_never
 
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
@@ -121,12 +122,33 @@ class Compare:
     type: Type = BOOL
 
 
+class Notation(Enum):
+    """An infix operator with the precedence of a sum or of a product, or a function call."""
+
+    SUM = "sum"
+    PRODUCT = "product"
+    CALL = "call"
+
+
 class Operator(Enum):
     PLUS = "+"
     MINUS = "-"
     TIMES = "*"
     MINIMUM = "min"
     MAXIMUM = "max"
+
+    @property
+    def notation(self) -> Notation:
+        """How the operator is written, in specs and in the languages that they are translated to."""
+        match self:
+            case Operator.PLUS | Operator.MINUS:
+                return Notation.SUM
+            case Operator.TIMES:
+                return Notation.PRODUCT
+            case Operator.MINIMUM | Operator.MAXIMUM:
+                return Notation.CALL
+            case _:
+                assert_never(self)
 
 
 @immutable

@@ -27,6 +27,7 @@ from oneleader.spec.protocol import (
     Neighbour,
     Next,
     Not,
+    Notation,
     OneOf,
     Operator,
     Quantification,
@@ -133,12 +134,12 @@ def _show_bare(expression: Expression, last: bool) -> tuple[str, int]:
             return _show_connective(expression, last)
         case Compare():
             return _show_binary(expression.left, expression.comparison.value, expression.right, COMPARED, last)
-        case Arithmetic(Operator.MINIMUM | Operator.MAXIMUM):
+        case Arithmetic() if expression.operator.notation is Notation.CALL:
             return f"{expression.operator.value}({show(expression.left)}, {show(expression.right)})", POSTFIX
         case Arithmetic(Operator.MINUS, Constant(0)):
             return f"-{_show_operand(expression.right, NEGATIVE, last)}", NEGATIVE
         case Arithmetic():
-            level = PRODUCT if expression.operator is Operator.TIMES else SUM
+            level = PRODUCT if expression.operator.notation is Notation.PRODUCT else SUM
             return _show_binary(expression.left, expression.operator.value, expression.right, level, last)
         case OneOf():
             return f"{_show_operand(expression.value, SUM, False)} in {_show_set(expression.alternatives)}", COMPARED

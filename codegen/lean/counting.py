@@ -38,7 +38,7 @@ from oneleader.spec.protocol import (
     Local,
     Logical,
     Not,
-    Operator,
+    Notation,
     Size,
 )
 from oneleader.spec.show import show
@@ -195,12 +195,11 @@ def _translate_quorum(part: Expression, definition: Definition, kind: str, lean_
                 return Text("True" if truth else "False")
             case Constant(int() as number, _):
                 return Text(str(number)) if number >= 0 else Text(f"({number})")
-            case Arithmetic(Operator.MINIMUM | Operator.MAXIMUM as operator, left, right):
+            case Arithmetic(operator, left, right) if operator.notation is Notation.CALL:
                 return application(operator.value, of(left), of(right))
-            case Arithmetic(Operator.TIMES, left, right):
-                return apply_left_associative(of(left), "*", of(right), PRODUCT)
             case Arithmetic(operator, left, right):
-                return apply_left_associative(of(left), operator.value, of(right), SUM)
+                level = PRODUCT if operator.notation is Notation.PRODUCT else SUM
+                return apply_left_associative(of(left), operator.value, of(right), level)
             case Compare(comparison, left, right) if is_number(left.type):
                 return apply_comparison(of(left), SIGNS[comparison], of(right))
             case Not(operand):

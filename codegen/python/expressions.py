@@ -27,8 +27,8 @@ from oneleader.spec.protocol import (
     Member,
     Neighbour,
     Not,
+    Notation,
     OneOf,
-    Operator,
     Quantification,
     Quantifier,
     Read,
@@ -115,10 +115,10 @@ def _translate(expression: Expression, names: Names) -> tuple[str, int]:
             return f"{translate(left, level)} {connective.value} {translate(right, level)}", level
         case Compare():
             return _translate_comparison(expression, names), COMPARED
-        case Arithmetic(Operator.MINIMUM | Operator.MAXIMUM as extreme, left, right):
-            return f"{extreme.value}({translate(left)}, {translate(right)})", POSTFIX
+        case Arithmetic(operator, left, right) if operator.notation is Notation.CALL:
+            return f"{operator.value}({translate(left)}, {translate(right)})", POSTFIX
         case Arithmetic(operator, left, right):
-            level = PRODUCT if operator is Operator.TIMES else SUM
+            level = PRODUCT if operator.notation is Notation.PRODUCT else SUM
             return f"{translate(left, level)} {operator.value} {translate(right, level + 1)}", level
         case OneOf(value, alternatives):
             among = ", ".join(translate(item) for item in alternatives)
