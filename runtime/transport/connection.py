@@ -94,7 +94,8 @@ class Connection(asyncio.BufferedProtocol):
     @property
     def writable(self) -> bool:
         """Whether a write would be sent promptly."""
-        return self.peer is not None and not self._closing and not self._paused
+        is_open = self._transport is not None and not self._transport.is_closing()
+        return self.peer is not None and is_open and not self._closing and not self._paused
 
     def write(self, *bodies: bytes) -> None:
         """Send each body as one frame."""
