@@ -76,8 +76,8 @@ class Rejoiner:
         if self._state.progress is not None or self._replica.failure is not None:
             return
         me, path = self._settings.me, self._settings.config.state
-        evidence = "it has run before" if witness == me else f"{witness} remembers a state of it"
-        log.warning("%s is rejoining the cluster, because %s that %s does not hold", me, evidence, path)
+        cause = "was lost" if witness == me else f"is not the latest state that {witness} remembers"
+        log.warning("%s is rejoining the cluster, because %s %s", me, path, cause)
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
         birth = max(time.time_ns(), self._state.birth + 1, (known_birth or 0) + 1)
