@@ -8,7 +8,7 @@ from functools import partial
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS, describe_claim, describe_unmet
+from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
@@ -115,10 +115,11 @@ def _list_recovery(proved: Sequence[tuple[str, int | None]], label: Callable[[st
 
 
 def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
+    proved = [result.guarantee for result in results if not result.unmet]
     for result in results:
         if not result.unmet:
             yield f"{describe_claim(result.guarantee, result.largest)}, if:"
-            yield from (f"  - {assumption}" for assumption in ASSUMPTIONS[result.guarantee])
+            yield from (f"  - {assumption}" for assumption in list_assumptions(result.guarantee, proved))
 
 
 def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:

@@ -12,7 +12,7 @@ import msgspec
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
 from oneleader.modelcheck.proof.certificate.write import without_to_json
-from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS
+from oneleader.modelcheck.proof.layers.claims import list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.modelcheck.proof.scope import format_size
@@ -112,13 +112,14 @@ class GuaranteePart(Part):
 
 
 def _build_guarantee_parts(results: Sequence[GuaranteeResult]) -> list[GuaranteePart]:
+    proved = [result.guarantee for result in results if not result.unmet]
     return [
         GuaranteePart(
             result.guarantee.value,
             not result.unmet,
             result.largest,
             result.unmet or None,
-            list(ASSUMPTIONS[result.guarantee]),
+            list(list_assumptions(result.guarantee, proved)),
         )
         for result in results
     ]

@@ -32,7 +32,7 @@ from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.layers.claims import ASSUMPTIONS, describe_claim
+from oneleader.modelcheck.proof.layers.claims import describe_claim, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER, describe_recovery
@@ -364,6 +364,7 @@ def render_report(manifest: dict[str, Any]) -> str:
     if recovery := manifest.get("recovery"):
         claims = describe_recovery([(recovery_proof["goal"], recovery_proof["size"]) for recovery_proof in recovery])
         lines += ["## Recovery", "", *(f"- {claim}" for claim in claims), "", f"In each case, {DISCLAIMER}.", ""]
+    guarantees = [Guarantee(claimed["name"]) for claimed in manifest.get("guarantees", ())]
     for claimed in manifest.get("guarantees", ()):
         guarantee = Guarantee(claimed["name"])
         claim = f"In a generated node, {describe_claim(guarantee, claimed['largest_size'])}. This assumes that:"
@@ -372,7 +373,7 @@ def render_report(manifest: dict[str, Any]) -> str:
             "",
             claim,
             "",
-            *(f"- {line}" for line in ASSUMPTIONS[guarantee]),
+            *(f"- {line}" for line in list_assumptions(guarantee, guarantees)),
             "",
         ]
     scope = "It covers no other liveness property." if recovery else "It covers safety only, not liveness."

@@ -5,7 +5,7 @@ A certificate's `report.md` quotes the claims and the assumptions, so rewording 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.spec.protocol import Protocol
@@ -34,6 +34,13 @@ CONSEQUENCES = {
 def describe_claim(guarantee: Guarantee, largest: int | None) -> str:
     """State a guarantee, with the numbers of nodes that it covers."""
     return f"{CLAIMS[guarantee]} ({'any number of' if largest is None else f'up to {largest}'} nodes)"
+
+
+def list_assumptions(guarantee: Guarantee, proved: Collection[Guarantee]) -> tuple[str, ...]:
+    """Return what one of the `proved` guarantees assumes. Only rejoining covers a lost disk."""
+    if guarantee is Guarantee.REJOIN or Guarantee.REJOIN in proved:
+        return ASSUMPTIONS[guarantee]
+    return *ASSUMPTIONS[guarantee], "no node runs again under its name after it loses its disk"
 
 
 def describe_unmet(protocol: Protocol, results: Iterable[GuaranteeResult]) -> Iterator[str]:

@@ -42,6 +42,7 @@ from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.size_problem import ObligationFile
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
@@ -183,6 +184,10 @@ def _build_spec_obligations(
     protocol: Protocol, guarantee: Guarantee, sizes: Sequence[int | None] = ()
 ) -> list[ObligationFile]:
     """Return the obligations on a spec, by default for all the sizes that a guarantee covers. Raises UnmetError."""
+    assert protocol.leader is not None
+    if StateLoss.DISK in find_state_losses(protocol.faults, protocol.leader.kind):
+        # The runtime leaves that fault to the spec: the node neither rejoins nor waits out the promises that it forgot.
+        raise UnmetError("nodes notice a lost disk; remove `disk loss` from `faults` to let the runtime handle it")
     largest = find_largest_size(protocol)
     files: list[ObligationFile] = []
     try:

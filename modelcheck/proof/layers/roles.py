@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import (
     Apply,
     Assign,
@@ -19,6 +20,7 @@ from oneleader.spec.protocol import (
     Constant,
     Expression,
     Handler,
+    OneOf,
     OnMessage,
     OnTimeout,
     Protocol,
@@ -26,7 +28,7 @@ from oneleader.spec.protocol import (
     Send,
     Timer,
 )
-from oneleader.spec.types import NatType, OptionType, ProcessType
+from oneleader.spec.types import NatType, OptionType, ProcessType, SetType
 
 
 class UnmetError(Exception):
@@ -63,20 +65,41 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
     durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
     terms = [variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0]
     votes = [variable.name for variable in durable if variable.type == OptionType(ProcessType(leader.kind))]
-    if not isinstance(leader.token, Read) or leader.token.variable not in terms or len(votes) != 1:
+    term = find_token_variable(protocol)
+    if term not in terms or len(votes) != 1:
         raise UnmetError("the token is a durable term that starts at 0, and one durable variable holds the vote")
-    if (leading := _match_role_test(leader.condition)) is not None:
+    if (leading := _match_role_test(_expand(protocol, leader.condition))) is not None:
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))
             if not isinstance(handler.event, OnMessage) or not any(_assigns(node, *leading) for node in nodes):
                 continue
-            tests = [node for node in nodes if (test := _match_role_test(node)) and test[0] == leading[0]]
-            counted = [node.arguments[0] for node in nodes if isinstance(node, Apply) and node.definition == "quorum"]
-            if tests and counted and isinstance(counted[0], Read) and isinstance(tests[0], Compare):
-                return ElectionRoles(
-                    leader.token.variable, votes[0], counted[0].variable, handler.event.message, tests[0]
-                )
-    raise UnmetError("a candidate takes the leader's role when a set variable of its voters is a quorum")
+            tests = [
+                node
+                for node in nodes
+                if isinstance(node, Compare | OneOf)
+                and (test := _match_role_test(node))
+                and test[0] == leading[0]
+                and test != leading
+            ]
+            counted = [
+                part.variable
+                for node in nodes
+                if isinstance(node, Apply) and node.definition == QUORUM
+                for part in walk_nodes(node.arguments)
+                if isinstance(part, Read) and isinstance(part.type, SetType)
+            ]
+            if tests and counted:
+                return ElectionRoles(term, votes[0], counted[0], handler.event.message, tests[0])
+    raise UnmetError(
+        "a candidate wins as in the spec `raft`, where the leader's condition is `role == leader` and the handler of a "
+        "vote tests `role == candidate` and `quorum(votes)`"
+    )
+
+
+def find_token_variable(protocol: Protocol) -> str:
+    """Return the variable that is the leader's token, or an empty string if the token is another expression."""
+    token = None if protocol.leader is None else _expand(protocol, protocol.leader.token)
+    return token.variable if isinstance(token, Read) else ""
 
 
 def find_membership_roles(protocol: Protocol, election: ElectionRoles) -> MembershipRoles:
@@ -118,14 +141,13 @@ def find_heartbeat_timer(protocol: Protocol) -> Timer | None:
 def find_parameter(protocol: Protocol, message: str, variable: str, *, is_token: bool = False) -> int:
     """Return the position of the parameter that is named after a variable. Raises UnmetError.
 
-    A token may also be the first natural number.
+    A token may also be the argument for which the spec sends the variable, or else the first natural number.
     """
     parameters = protocol.message(message).parameters
     positions = [index for index, (name, _) in enumerate(parameters) if name == variable]
     if is_token:
-        positions = [
-            index for index in (*positions, *range(len(parameters))) if isinstance(parameters[index][1], NatType)
-        ]
+        guesses = *positions, *_list_positions_sent(protocol, message, variable), *range(len(parameters))
+        positions = [index for index in guesses if isinstance(parameters[index][1], NatType)]
     else:
         positions = [index for index in positions if parameters[index][1] == protocol.kinds[0].variable(variable).type]
     if not positions:
@@ -133,10 +155,30 @@ def find_parameter(protocol: Protocol, message: str, variable: str, *, is_token:
     return positions[0]
 
 
+def _list_positions_sent(protocol: Protocol, message: str, variable: str) -> Iterator[int]:
+    """Yield each position at which a statement sends the value of a variable in a message."""
+    for node in walk_nodes((protocol.handlers, protocol.procedures)):
+        if isinstance(node, Send | Broadcast) and node.message == message:
+            for index, argument in enumerate(node.arguments):
+                if isinstance(value := _expand(protocol, argument), Read) and value.variable == variable:
+                    yield index
+
+
+def _expand(protocol: Protocol, expression: Expression) -> Expression:
+    """Replace a call of a definition without parameters by its body."""
+    while isinstance(expression, Apply) and not expression.arguments:
+        expression = protocol.definition(expression.definition).body
+    return expression
+
+
 def _match_role_test(node: object) -> tuple[str, object] | None:
     """Return the variable and the value of a test such as `role == leader`."""
     match node:
-        case Compare(Comparison.EQUAL, Read(_, variable), Constant(value)):
+        case (
+            Compare(Comparison.EQUAL, Read(_, variable), Constant(value))
+            | Compare(Comparison.EQUAL, Constant(value), Read(_, variable))
+            | OneOf(Read(_, variable), (Constant(value),))
+        ):
             return variable, value
         case _:
             return None
@@ -155,8 +197,10 @@ def _sends(protocol: Protocol, handler: Handler, message: str) -> bool:
 
 
 def _walk_handler(protocol: Protocol, code: object) -> Iterator[object]:
-    """Yield the nodes of a handler, and of the procedures that it calls."""
+    """Yield the nodes of a handler, and of the procedures and definitions that it calls."""
     for node in walk_nodes(code):
         yield node
         if isinstance(node, Call):
             yield from _walk_handler(protocol, protocol.procedure(node.procedure).body)
+        elif isinstance(node, Apply) and node.definition != QUORUM:
+            yield from _walk_handler(protocol, protocol.definition(node.definition).body)

@@ -20,10 +20,15 @@ from oneleader.modelcheck.proof.encode.logic import (
     truth,
 )
 from oneleader.modelcheck.proof.encode.values import as_members, as_term
-from oneleader.modelcheck.proof.layers.roles import ElectionRoles, MembershipRoles, find_parameter, list_answered
+from oneleader.modelcheck.proof.layers.roles import (
+    ElectionRoles,
+    MembershipRoles,
+    find_parameter,
+    find_token_variable,
+    list_answered,
+)
 from oneleader.modelcheck.proof.layers.spec_step import Arguments, Contains, NodeState, SpecStep, unite
 from oneleader.modelcheck.semantics.model import StepKind
-from oneleader.spec.protocol import Read
 
 Obligations = Iterator[tuple[str, Term]]
 Stamp = tuple[Term, Term]
@@ -38,9 +43,7 @@ def _any(*parts: Term) -> Term:
 
 
 def _read_token(step: SpecStep, message: str, arguments: Arguments) -> Term:
-    assert step.protocol.leader is not None
-    token = step.protocol.leader.token
-    name = token.variable if isinstance(token, Read) else ""
+    name = find_token_variable(step.protocol)
     return as_term(arguments(find_parameter(step.protocol, message, name, is_token=True)))
 
 

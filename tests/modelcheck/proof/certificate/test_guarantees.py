@@ -55,6 +55,13 @@ def test_forged_guarantees_are_rejected(tmp_path):
     ]
 
 
+@pytest.mark.parametrize("guarantees", [(Guarantee.EXCLUSIVE,), tuple(Guarantee)])
+def test_exclusivity_assumes_intact_disks_unless_nodes_rejoin(guarantees, tmp_path):
+    certify(RAFT, tmp_path, guarantees)
+    report = (tmp_path / "report.md").read_text(encoding="utf-8")
+    assert ("after it loses its disk" in report) is (Guarantee.REJOIN not in guarantees)
+
+
 def test_earlier_version_cannot_claim_a_guarantee(tmp_path):
     certify(RAFT, tmp_path)
     changed(tmp_path, lambda manifest: manifest.update(version=3))

@@ -80,6 +80,42 @@ def test_spec_that_rejoining_cannot_rebuild_may_not_rejoin(old, new):
     assert list_unmet("production", old, new)[REJOIN]
 
 
+def test_spec_that_handles_lost_disks_itself_gets_no_guarantee():
+    unmet = list_unmet("production", QUORUM, "faults: restart, disk loss\n")
+    assert ["disk loss" in unmet[guarantee] for guarantee in Guarantee] == [True, True]
+
+
+LEADER = "leader if role == leader with token term,"
+WIN = "    if quorum(backers):\n        role := leader\n"
+RESPELLINGS = {
+    "definitions": {
+        LEADER: "define leads(): role == leader\ndefine epoch(): term\nleader if leads() with token epoch(),",
+        WIN: WIN.replace("quorum(backers)", "has_won()"),
+        QUORUM: f"{QUORUM}define has_won(): quorum(backers + {{self}})\n",
+    },
+    "role tests": {
+        LEADER: LEADER.replace("role == leader", "role in {leader}"),
+        "if role == candidate and t": "if not (role == leader) and candidate == role and t",
+    },
+    "token in the second field": {
+        "message heartbeat(term: nat)": "message heartbeat(serial: nat, epoch: nat)",
+        "broadcast heartbeat(term)": "broadcast heartbeat(0, term)",
+        "on heartbeat(t)": "on heartbeat(serial, t)",
+    },
+}
+
+
+@pytest.mark.slow_beyond(1)
+@pytest.mark.parametrize("respelling", RESPELLINGS)
+def test_respelled_spec_keeps_its_guarantees(respelling):
+    text = list_builtin_specs()["production"].read_text(encoding="utf-8")
+    for old, new in RESPELLINGS[respelling].items():
+        assert old in text
+        text = text.replace(old, new)
+    protocol, _ = check(Source("respelled", text))
+    assert [result.unmet for result in prove_guarantees(protocol, with_models=False)] == ["", ""]
+
+
 MEMBERSHIP_FAULTS = {
     "two nodes at once": ("lead_with(members + {n})", "lead_with(node)", "changes one node"),
     "change without a quorum": (" - members and quorum(backers):", " - members:", "changes one node"),
