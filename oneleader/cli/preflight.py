@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.checks import Options, describe_sizes, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol
 
@@ -43,14 +43,26 @@ def list_warnings(protocol: Protocol, spec: Path | str, *, refuse_unsafe: bool =
     checks = protocol.checks if refuse_unsafe else tuple(map(_shrink_check, protocol.checks[:1]))
     if refuse_unsafe and not checks:
         fail(f"--refuse-unsafe: {spec} has no check to run; add `check quick: 3 nodes, ...`")
-    violation = next(filter(None, (_find_violation(protocol, check) for check in checks)), None)
-    if violation is None:
-        return warnings
-    problem = f"{spec} is violated ({violation}); run `oneleader check {spec}` for details"
-    if refuse_unsafe:
-        print(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
-        raise Exit(EXIT_VIOLATED)
-    return [*warnings, problem]
+    for check in checks:
+        try:
+            explorations = _explore(protocol, check)
+        except (SpecError, EngineUnavailableError) as error:
+            if refuse_unsafe:
+                fail(f"--refuse-unsafe: the check `{check.name}` cannot run ({error}); run `oneleader check {spec}`")
+            continue
+        if violated := next((result for result in explorations if result.answer is Answer.VIOLATED), None):
+            violation = format_violation(f"{describe_sizes(violated.model)}: {violated.reason}")
+            problem = f"{spec} is violated ({violation}); run `oneleader check {spec}` for details"
+            if refuse_unsafe:
+                print(f"oneleader: nothing was written, because {problem}", file=sys.stderr)
+                raise Exit(EXIT_VIOLATED)
+            return [*warnings, problem]
+        if refuse_unsafe and any(result.answer is Answer.UNKNOWN for result in explorations):
+            warnings.append(
+                f"the check `{check.name}` of {spec} did not finish in time, so it may have missed a violation; "
+                f"run `oneleader check {spec} --check {check.name}`"
+            )
+    return warnings
 
 
 def _warn_about_leadership(protocol: Protocol, spec: Path | str) -> Iterator[str]:
@@ -68,16 +80,10 @@ def _shrink_check(check: Check) -> Check:
     return replace(check, rows=(replace(row, sizes=(min(row.sizes, key=sum),)),))
 
 
-def _find_violation(protocol: Protocol, check: Check) -> str | None:
-    """Describe a safety violation in a check, or return None if none is found in time."""
+def _explore(protocol: Protocol, check: Check) -> tuple[Exploration, ...]:
+    """Search briefly for a safety violation in a check. Raises SpecError or EngineUnavailableError."""
     properties = tuple(claim for claim in protocol.properties if claim.kind in CHECKED_BY_EXPLORATION)
-    try:
-        verdict = run_check(replace(protocol, properties=properties), check, Options(limits=Limits(seconds=SECONDS)))
-    except (SpecError, EngineUnavailableError):
-        return None
+    verdict = run_check(replace(protocol, properties=properties), check, Options(limits=Limits(seconds=SECONDS)))
     if any(exploration.is_interrupted for exploration in verdict.explorations):
         raise KeyboardInterrupt  # the search caught the original interrupt
-    violated = [exploration for exploration in verdict.explorations if exploration.answer is Answer.VIOLATED]
-    if not violated:
-        return None
-    return format_violation(f"{describe_sizes(violated[0].model)}: {violated[0].reason}")
+    return verdict.explorations

@@ -74,3 +74,23 @@ def test_refuse_unsafe_writes_nothing(command, checks, status, tmp_path):
     result = run_cli(command, "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
     assert result.returncode == status
     assert not (tmp_path / "elector").exists()
+
+
+def replace_checks(checks):
+    spec = list_builtin_specs()["production"].read_text(encoding="utf-8")
+    return spec[: spec.index("check quick")] + checks
+
+
+def test_refuse_unsafe_refuses_a_check_that_cannot_run(tmp_path):
+    (tmp_path / "mine.elect").write_text(replace_checks("check unbounded: 3 nodes\n"))
+    result = run_cli("generate", "mine.elect", "--out", "elector", "--refuse-unsafe", cwd=tmp_path)
+    assert result.returncode == 2
+    assert "--refuse-unsafe" in result.stderr
+    assert not (tmp_path / "elector").exists()
+
+
+def test_refuse_unsafe_names_a_check_that_did_not_finish(monkeypatch):
+    monkeypatch.setattr("oneleader.cli.preflight.SECONDS", 0.01)
+    protocol, _ = check(Source("mine.elect", replace_checks("check huge: 5 nodes, term <= 9\n")))
+    (warning,) = list_warnings(protocol, "mine.elect", refuse_unsafe=True)
+    assert "--check huge" in warning
