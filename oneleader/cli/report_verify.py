@@ -55,6 +55,9 @@ def check_report(request: ReportOptions) -> NoReturn:
             if rechecked is not None and rechecked.certified is None:
                 _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
             certified = None if rechecked is None else rechecked.certified
+            author = None if rechecked is None else rechecked.found.made_by
+            if author is not None and is_this_build(received.report.made_by) and not is_this_build(author):
+                errors.append(f"the certificate was written by {author}, which did not write the report")
             generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
             version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
             parts = frozenset(received.report.asked)
@@ -128,6 +131,8 @@ def _report_and_exit(
             )
             if unverified:
                 print(f"  NOT verified, because they differ from what this version computes: {', '.join(unverified)}.")
+        if not errors and not unconfirmed and received.measured:
+            print("  The table of timings is the author's own record, and was not verified.")
         findings = (*errors, *unconfirmed)
         for line in findings[:MAX_PRINTED_DIFFERENCES]:
             print(f"  - {sanitize_line(line)}")

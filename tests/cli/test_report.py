@@ -13,8 +13,11 @@ from oneleader import api
 from oneleader.cli.options.reporting import ReportOptions
 from oneleader.cli.report import run as report
 from oneleader.cli.report_sections import find_unavailable_sections
+from oneleader.tools.report.archive import pack_directory, unpack
 from oneleader.tools.report.build import COMPARISON, SIMULATION
-from tests.modelcheck.proof.certificate.write_support import SPEC
+from oneleader.tools.report.html import render_page
+from oneleader.tools.report.verify import parse_report
+from tests.modelcheck.proof.certificate.write_support import SPEC, changed
 from tests.paths import ROOT
 from tests.support.commands import run_cli
 
@@ -39,6 +42,7 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert checked.returncode == 0, checked.stdout + checked.stderr
     assert checked.stdout.startswith("one_vote: the report holds\n")
     assert claim in checked.stdout
+    assert "timings" in checked.stdout
 
     text = page.read_text()
     assert "for 1 node; 2 nodes; 3 nodes; 4 nodes; 5 nodes," in text
@@ -46,6 +50,21 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     forged = run("--check", page.name, cwd=tmp_path)
     assert forged.returncode == 1
     assert "restarts" in forged.stdout
+
+
+@pytest.mark.slow
+def test_report_check_rejects_a_certificate_from_another_build(tmp_path: Path) -> None:
+    """Such a certificate is compared less strictly, which would let an edited one into this build's report."""
+    (tmp_path / "one_vote.elect").write_text(SPEC)
+    assert run("one_vote.elect", cwd=tmp_path).returncode == 0
+    page = tmp_path / "one_vote-report.html"
+    stored = parse_report(page.read_text())
+    folder = unpack(stored.certificate, tmp_path / "unpacked")
+    changed(folder, lambda manifest: manifest.update(made_by="oneleader 9.9"))
+    page.write_text(render_page(stored.report, pack_directory(folder, folder.name), stored.measured))
+    forged = run("--check", page.name, cwd=tmp_path)
+    assert forged.returncode == 1
+    assert "written by oneleader 9.9" in forged.stdout
 
 
 @pytest.mark.parametrize(

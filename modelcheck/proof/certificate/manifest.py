@@ -41,6 +41,9 @@ class _Part(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 OneLine = Annotated[str, msgspec.Meta(pattern=r"\A[^\r\n]*\Z")]
+# `recheck` and reports quote these two fields, so they have no room for a sentence.
+Author = Annotated[str, msgspec.Meta(pattern=r"\Aoneleader [0-9][0-9a-z.+]*( \(build [0-9a-f]{12}\))?\Z")]
+Solver = Annotated[str, msgspec.Meta(pattern=r"\A(z3 [0-9][0-9.]*)?\Z")]
 Natural = Annotated[int, msgspec.Meta(ge=0)]
 
 
@@ -110,12 +113,12 @@ class ClaimedGuarantee(_Part, frozen=True):
 class Manifest(_Part, frozen=True):
     format: str
     version: int
-    made_by: OneLine
+    made_by: Author
     protocol: OneLine
     spec_sha256: OneLine
     network: _Network
     faults: tuple[_Fault, ...]
-    solver: OneLine
+    solver: Solver
     proved: tuple[str, ...]
     properties: tuple[str, ...]
     invariant: tuple[str, ...]

@@ -84,6 +84,8 @@ class CertificateVerdict:
     made_by: str
     matches_stored: bool
     """Whether the stored obligations and refutations are identical to the rebuilt ones."""
+    matches_titles: bool
+    """Whether the manifest describes the obligations in this build's words."""
     recovery: tuple[tuple[str, int | None], ...]
     """The recovery goals that the certificate claims, each with a size."""
     guarantees: tuple[GuaranteeResult, ...]
@@ -99,7 +101,9 @@ class CertificateVerdict:
     def method(self) -> tuple[str, ...]:
         """The sentences that explain how an accepted certificate was verified."""
         if self.matches_stored:
-            return ("The certificate's files match their checksums, and its stored obligations match the spec.",)
+            matching = "The certificate's files match their checksums, and its stored obligations match the spec."
+            titles = f"NOT verified: the titles that {self.made_by} gave them, which differ from this version's."
+            return (matching,) if self.matches_titles else (matching, titles)
         return (
             "The certificate's files match their checksums. The verdict depends only on the rebuilt obligations.",
             f"NOT verified: the stored obligations, which differ from this version's. Their author: {self.made_by}.",
@@ -188,6 +192,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         not_decided=tuple(name for name in declared if name not in claimed_names),
         made_by=claimed.manifest.made_by,
         matches_stored=all(size.matches_stored for size in checked),
+        matches_titles=all(size.matches_titles for size in checked),
     )
 
 

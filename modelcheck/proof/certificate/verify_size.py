@@ -61,6 +61,7 @@ class SizeCheckResult:
         open: The goals that the solver could not decide.
         confirmed: The number of obligations whose goals were all proved.
         matches_stored: Whether the stored obligations and refutations are the ones that this build generates.
+        matches_titles: Whether the manifest describes the obligations in this build's words.
     """
 
     description: str
@@ -73,6 +74,7 @@ class SizeCheckResult:
     solver_seconds: float = 0.0
     refutation_seconds: float = 0.0
     matches_stored: bool = True
+    matches_titles: bool = True
 
 
 def check_size(
@@ -114,10 +116,15 @@ def check_size(
     answered = time.monotonic()
     refutations = _check_refutations(folder / name, listed, group, size, setting)
     wrong_refutations = (*refutations.wrong, *(refutations.differences if is_strict else ()))
+    titles = {obligation.name: obligation.title for obligation in rebuilt}
+    retitled = [
+        claimed.name for claimed in size.obligations if titles.get(claimed.name, claimed.title) != claimed.title
+    ]
     return SizeCheckResult(
         description=size.description,
         wrong=(
             *wrong,
+            *(f"{name}: the manifest gives {obligation} an incorrect title" for obligation in retitled if is_strict),
             *_describe_false_goals(name, rebuilt, answers),
             *(f"{name}{problem}" for problem in wrong_refutations),
         ),
@@ -129,6 +136,7 @@ def check_size(
         solver_seconds=answered - began,
         refutation_seconds=time.monotonic() - answered,
         matches_stored=not differences and not refutations.differences,
+        matches_titles=not retitled,
     )
 
 

@@ -243,6 +243,8 @@ def test_unicode_line_separators_in_comment_are_ignored(tmp_path: Path) -> None:
 MALFORMED: list[Callable[[dict[str, Any]], object]] = [
     lambda m: m.update(made_by="oneleader 1\n- Proved for: everything"),
     lambda m: m.update(solver="z3\r\n"),
+    lambda m: m.update(made_by="oneleader 1, which also proved it under disk loss"),
+    lambda m: m.update(solver="z3 5.4.1, which also proved it under disk loss"),
     lambda m: m.update(proved="3"),
     lambda m: m.update(more=1),
     lambda m: m["network"].update(loss="no"),
@@ -396,6 +398,14 @@ def test_unrelated_file_error_keeps_its_filename(tmp_path: Path) -> None:
 
 def mark_as_another_build(manifest):
     manifest["made_by"] = "oneleader 9.9 (build 000000000000)"
+
+
+@pytest.mark.slow
+def test_edited_title_of_an_obligation_is_rejected_or_named_as_unverified(certificate):
+    changed(certificate, lambda manifest: manifest["sizes"][0]["obligations"][0].update(title="no node ever lies"))
+    assert ["incorrect title" in problem for problem in rechecked(certificate).wrong] == [True]
+    changed(certificate, mark_as_another_build)
+    assert rechecked(certificate).method[-1].startswith("NOT verified: the titles")
 
 
 @pytest.mark.slow
