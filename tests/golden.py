@@ -1,6 +1,6 @@
-"""Golden files: what a text was when somebody last looked at it and found it good.
+"""Compare text with golden files.
 
-`UPDATE_GOLDEN=1 python -m pytest ...` writes them anew; look at what changed before you commit it.
+`UPDATE_GOLDEN=1 python -m pytest ...` rewrites the files. Review the changes before you commit them.
 """
 
 import os

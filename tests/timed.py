@@ -1,4 +1,4 @@
-"""Small protocols with time that between them use all that can be said of it, to hold readers against each other."""
+"""Small timed protocols that together use every timing construct, for comparing the back ends."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The pages show what was measured: each table is made anew from the figures that were saved."""
+"""Each table in the manual matches the saved results of its benchmark."""
 
 from importlib import import_module
 from pathlib import Path

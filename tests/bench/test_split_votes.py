@@ -13,7 +13,7 @@ from oneleader.tools.tune.trials import measure_failovers
 from oneleader.tools.tune.world import World
 
 CONFIDENCE = 0.9999
-"""Of each comparison: so that none of a few dozen fails by chance. Seeds are fixed anyhow."""
+"""The confidence level of each comparison, which is high enough for a few dozen of them. The seeds are fixed."""
 
 
 @pytest.mark.parametrize(("latency", "published"), [(0.001, 0.0006), (0.010, 0.052), (0.020, 0.181)])

@@ -1,7 +1,7 @@
-"""A cluster that is changed while all else goes wrong: an operator adds, removes and replaces members with the command
-for that, and nodes are restarted with another spec, to and fro.
+"""A chaos run in which an operator adds, removes and replaces members, and nodes switch between two specs.
 
-Hosts stay; a newcomer on one has the next name, an empty disk, and a configuration that is never written anew."""
+The hosts stay the same. A node that joins gets the next name, an empty disk and a configuration of its own.
+"""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ MOST_NAMES = 999
 BETWEEN = 2.0
 """Seconds between two changes of members, on average; and for so long a node runs without its disk."""
 PATIENCE = 8.0
-"""After so many seconds on average the command is interrupted, and given on another host."""
+"""The mean number of seconds after which the command is interrupted and repeated on another host."""
 STUCK = 180.0
-"""No change takes so many seconds."""
+"""The seconds after which a change counts as stuck."""
 STAYS_OUT = "stays out of elections, because it does not know how it voted"
 
 Steps = AsyncGenerator[None, None]
@@ -90,7 +90,7 @@ class Changing(World):
             self._configure(host)
         await super().open()
         self._operating = self._operate()
-        # Before its nodes have met, a cluster cannot be told from a new one.
+        # Until its nodes have met, a cluster is indistinguishable from a new one.
         limit = time.monotonic() + SETTLING_SECONDS
         while time.monotonic() < limit and not (written(self.writes) and all(map(self._has_heard, self.names))):
             await asyncio.sleep(0.05)

@@ -33,7 +33,7 @@ class Network(Protocol):
         ...
 
     def address(self, node: int) -> str:
-        """Where all others reach a node that they are told of while they run."""
+        """Return the address at which running nodes reach a node that joins later."""
         ...
 
     def command(self, node: int) -> list[str]:
@@ -58,7 +58,7 @@ class Disks(Protocol):
     """Where nodes keep their state."""
 
     pipes: bool
-    """Whether traces and logs have to go through pipes, as no file may be written when the disk is said to be full."""
+    """Whether traces and logs have to go through pipes, because a simulated full disk blocks all writes to files."""
 
     @property
     def told(self) -> Sequence[str]:
@@ -85,7 +85,7 @@ class Disks(Protocol):
         ...
 
     def lost(self, node: int) -> bool:
-        """Whether the node's disk will not work again before the node is started anew."""
+        """Return whether the node's disk stays unusable until the node restarts."""
         ...
 
     def faults(self) -> list[Fault]: ...

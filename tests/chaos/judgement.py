@@ -96,7 +96,7 @@ def _own(found: Figures, owners: dict[int, str], token: int, node: str, did: str
 
 
 def _judge_leaders(world: World, found: Figures, owners: dict[int, str]) -> None:
-    """Who led by the protocol, whether the service was told or not."""
+    """Check the leaders according to the protocol, including those whose application was never notified."""
     members: set[frozenset[int]] = set()
     for trace in _traces(world):
         led: set[int] = set()

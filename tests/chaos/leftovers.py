@@ -76,7 +76,7 @@ def _listed(folder: Path) -> list[str]:
 
 
 def _lives(name: str) -> bool:
-    """Numbers of processes are given anew, so the time at which it began counts too."""
+    """Process IDs are reused, so the start time is compared too."""
     found = NAMED.fullmatch(name)
     assert found is not None
     return _began(int(found[1])) == int(found[2])

@@ -39,7 +39,7 @@ class Losing(World):
 
     async def open(self) -> None:
         await super().open()
-        await self.settle()  # Before its nodes have met, a cluster cannot be told from a new one.
+        await self.settle()  # Until its nodes have met, a cluster is indistinguishable from a new one.
 
     async def meanwhile(self) -> None:
         for node, offset in tuple(self.recovering.items()):

@@ -146,7 +146,7 @@ class Namespaces:
         _run("ip", "-n", self._inside(one), "neighbour", "replace", _host(other), "lladdr", hardware, *where)
 
     def _cut(self, ways: set[tuple[int, int]]) -> bool:
-        """No frame passes on these ways, and nobody is told."""
+        """Silently drop all frames on these one-way links."""
         changed = ways - self.cut
         for one, other in sorted(changed):
             self._neighbour(one, other, NOBODY)
@@ -198,7 +198,7 @@ class Namespaces:
         return self._try("ip", "netns", "exec", self._inside(node), "nft", "--file", "-", text=LOSSES + REFUSAL)
 
     def _lose(self, node: int, percent: int) -> bool:
-        """So many of a hundred packets to a node are lost."""
+        """Drop a percentage of the packets to a node."""
         rule = f"add rule inet chaos in iifname eth0 numgen random mod 100 < {percent} drop\n" if percent else ""
         return self._try("ip", "netns", "exec", self._inside(node), "nft", "--file", "-", text=LOSSES + rule)
 

@@ -15,9 +15,11 @@ DELAYS = (0.02, 0.1, 0.2)
 
 @dataclass
 class Link:
-    """A TCP proxy in front of one node, for one other. While it is cut, connections stay open and nothing passes; what
-    was under way is lost with its connection when it heals, as a peer's kernel would give up on it. While the node is
-    dead nobody listens, as at its own port."""
+    """A TCP proxy through which one node reaches another.
+
+    While it is cut, connections stay open and nothing passes. When it heals, the connections are dropped along with the
+    data in flight, as after a kernel timeout. While the target node is dead, the proxy does not listen.
+    """
 
     target: int
     cut: bool = False
@@ -83,8 +85,9 @@ class Link:
 
 @dataclass
 class Proxies:
-    """A `faults.Network`: `links[one, other]` is how one node reaches the other, and `links[one, one]` how all reach
-    it that were told of it while they ran."""
+    """A `faults.Network`. A node reaches a peer through `links[node, peer]`, or through `links[peer, peer]` if the peer
+    joined later.
+    """
 
     count: int
     random: Random

@@ -75,7 +75,7 @@ class World:
         return self.application
 
     async def open(self) -> None:
-        """Starts all nodes; of network and disks, that they are open is taken for granted."""
+        """Start all nodes. The network and the disks must be open already."""
         made(self.writes)
         for node in range(self.count):
             await self.start(node)
@@ -195,7 +195,7 @@ class World:
             await self.start(node)
 
     async def suffer(self, seconds: float, stop: asyncio.Event) -> None:
-        """Runs the nodes under faults for so long, or until it is told to stop, and lets them settle at the end."""
+        """Inject faults for `seconds` or until `stop` is set, and then let the nodes settle."""
         began = time.monotonic()
         faults = [
             Fault("node killed", 3, lambda: self.kill(self.random.randrange(self.count))),

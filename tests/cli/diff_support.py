@@ -11,7 +11,7 @@ from tests.paths import ROOT
 
 
 def valid(name: str, printed: str) -> dict[str, object]:
-    """What a command printed, held against its schema."""
+    """Parse a command's output, and validate it against its schema."""
     names = (f"{one}.schema.json" for one in (name, "trace", "verdict"))
     schemas = {one: json.loads((ROOT / "docs" / one).read_text(encoding="utf-8")) for one in names}
     registry = Registry().with_resources((one, Resource.from_contents(text)) for one, text in schemas.items())

@@ -1,6 +1,8 @@
-"""`python -m tests.cli.interrupted LOG SIGNAL COUNT ARGUMENTS...`: a command that gets a signal, with all its
-processes, once it has kept so many pieces: at the same place on any machine. LOG has a line for each piece that is kept
-or taken."""
+"""Run a command, and signal all its processes once it has saved COUNT work units.
+
+Usage: `python -m tests.cli.interrupted LOG SIGNAL COUNT ARGUMENTS...`. The interruption comes at the same point on any
+machine. LOG gets a line for each work unit that is saved or reused.
+"""
 
 from __future__ import annotations
 

@@ -25,8 +25,10 @@ PATIENCE = 120.0
 
 @dataclass
 class Nodes:
-    """A cluster of nodes, by number from 1: `command` runs one, given its file. Where members change, so many of them
-    are `founders`: these know each other, and all others know them. They write traces, too."""
+    """A cluster of nodes that are numbered from 1 and write traces. `command` runs a node, given its configuration.
+
+    With dynamic membership, `founders` is the number of initial members, whose addresses all nodes know.
+    """
 
     command: Sequence[str]
     folder: Path

@@ -47,7 +47,7 @@ def test_certificates_are_renewed_while_nodes_run(tmp_path: Path) -> None:
             eventually(lambda number=number: True if warned(number) == "" else None, f"node{number}'s new certificate")
         other = leader[0] % 3 + 1
         cluster.kill(other)
-        cluster.start(other)  # connections are made anew
+        cluster.start(other)  # forces new connections
         for number in cluster.http:
             eventually(
                 lambda number=number: (

@@ -321,7 +321,7 @@ def test_repeated_ctrl_c_prints_no_traceback() -> None:
             process.send_signal(signal.SIGINT)
             time.sleep(0.01)
         _, told = process.communicate(timeout=60)
-    assert process.returncode in {UNKNOWN, 130, -signal.SIGINT}  # the last: after all is said
+    assert process.returncode in {UNKNOWN, 130, -signal.SIGINT}  # the verdict comes last
     assert b"Traceback" not in told
 
 

@@ -50,7 +50,7 @@ def proxied(folder: Path, sidecar: int, log: Path) -> Iterator[tuple[int, subpro
 
 
 class Sidecar(ThreadingHTTPServer):
-    """One that says what it is told to say, also where that is not true any more."""
+    """A sidecar that gives a configured answer, even if that is out of date."""
 
     def __init__(self, token: int | None) -> None:
         self.token = token

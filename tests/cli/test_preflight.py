@@ -1,4 +1,4 @@
-"""What is said against a spec before nodes are made from it."""
+"""The warnings about a spec that are printed before nodes are generated from it."""
 
 from __future__ import annotations
 

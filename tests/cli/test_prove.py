@@ -1,4 +1,4 @@
-"""`oneleader prove` and `oneleader recheck` as a person runs them: what goes wrong is said in a line or two."""
+"""`oneleader prove` and `oneleader recheck` on the command line, where each error takes a line or two."""
 
 import os
 import signal

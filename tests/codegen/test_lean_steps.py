@@ -17,7 +17,7 @@ from tests.support.lean import run_lean
 
 DUEL = (Path(__file__).parent / "duel.elect").read_text(encoding="utf-8")
 EACH = 3
-"""So many different steps of each message, action and fault."""
+"""The number of different steps to test for each message, action and fault."""
 CHECKING = """
 def Same (s t : State (Fin 2)) : Prop :=
   (∀ n, s.term n = t.term n) ∧ (∀ n, s.voted_for n = t.voted_for n) ∧ (∀ n, s.role n = t.role n) ∧

@@ -1,4 +1,4 @@
-"""Exports of properties that look at messages under way, and at who has led."""
+"""Exports of properties that refer to messages in flight or to earlier leaders."""
 
 from __future__ import annotations
 

@@ -106,7 +106,7 @@ def test_tlc_finds_invariant_violation_in_initial_state() -> None:
 
 @pytest.mark.external("tlc")
 def test_narrowing_message_sets_loses_no_states() -> None:
-    """What is said of single messages is said by the clauses as well, so that TLC finds the same states without it."""
+    """The clauses imply the constraints on single messages, so TLC finds the same states without those."""
     found = of(DUEL)
     whole = found.module.replace("SUBSET {one \\in Message : MayBeUnderWay(one)}", "SUBSET Message")
     whole = whole.replace("SUBSET {one \\in node \\X (0 .. 1) : MayHaveLed(one)}", "SUBSET (node \\X (0 .. 1))")

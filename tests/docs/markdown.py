@@ -83,7 +83,7 @@ def links(page: Path) -> list[str]:
 
 
 def replaced(block: Block, text: str) -> None:
-    """Writes a block's text anew into its page (`UPDATE_GOLDEN=1`); what stands above it may have grown since."""
+    """Replace a block's text in its page, for `UPDATE_GOLDEN=1`. The block may have moved since the page was read."""
     if text == block.text:
         return
     same = [b for b in blocks(block.page) if (b.info, b.text, b.heading) == (block.info, block.text, block.heading)]

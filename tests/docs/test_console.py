@@ -1,10 +1,12 @@
 """Every command in the docs is run, and prints what the page shows.
 
-A ```console block has commands after `$ ` and what they print. The blocks of a page are run in order, in one temporary
-directory that holds the shipped specs and the schemas as a checkout does (`spec/protocols`, `spec/broken`, `docs`). A
-block with `file=NAME` writes that file; a ```diff block with `file=NAME` changes it. A block with `solver` is left out
-where Z3 is not installed. A line `...` stands for any lines. Times, amounts of
-memory, numbers of threads and hashes of specs may differ. `UPDATE_GOLDEN=1` writes the outputs anew.
+A ```console block has commands after `$ `, followed by their output. The blocks of a page run in order, in one
+temporary directory that holds `spec/protocols`, `spec/broken` and `docs`, as a checkout does. A block with `file=NAME`
+writes that file, and a ```diff block with `file=NAME` changes it. A block with `solver` is skipped if Z3 is not
+installed.
+
+A line `...` stands for any lines. Times, amounts of memory, numbers of threads and hashes of specs may differ.
+`UPDATE_GOLDEN=1` rewrites the outputs.
 """
 
 from __future__ import annotations

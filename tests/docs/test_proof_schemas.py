@@ -1,5 +1,7 @@
-"""docs/proof.schema.json, docs/recheck.schema.json and docs/bmc.schema.json describe what `--json` prints, and no more.
-The commands are run as a person runs them; what they print is held against the schemas, and against the exit status."""
+"""The schemas of `prove`, `recheck` and `bmc` describe exactly what `--json` prints.
+
+Each command's output is validated against its schema and compared with its exit status.
+"""
 
 from __future__ import annotations
 

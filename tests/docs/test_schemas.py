@@ -1,4 +1,4 @@
-"""docs/*.schema.json are what the types of the printed JSON say. `UPDATE_GOLDEN=1` writes them anew."""
+"""The files docs/*.schema.json match the types of the printed JSON. `UPDATE_GOLDEN=1` rewrites them."""
 
 from __future__ import annotations
 

@@ -319,7 +319,7 @@ class Expressions:
     # Conditions
 
     def condition(self, spot: Spot, depth: int = 1) -> Piece:
-        """A condition that is neither always true nor always false, as far as that can be had by chance."""
+        """Draw a condition that is unlikely to be always true or always false."""
         if depth and spot.looks and self.choose.chance(20):
             return self.looking(self.choose.pick(["exists", "forall"]), spot, depth - 1)
         if depth and self.choose.chance(45):
@@ -359,7 +359,7 @@ class Expressions:
         return Piece(f"{quantifier} {', '.join(names)} in {domain.text}: {body.text}", OPEN)
 
     def looking(self, quantifier: str, spot: Spot, depth: int) -> Piece:
-        """A condition on the messages under way, or on who has led."""
+        """Draw a condition on the messages in flight or on earlier leaders."""
         around = spot.around
         if around.leading is not None and self.choose.chance(30 if around.messages else 100):
             process, token = around.fresh("l"), around.fresh("k")

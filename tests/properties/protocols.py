@@ -444,8 +444,7 @@ def crowded_models(length: int = 16) -> st.SearchStrategy[Explored]:
 
 
 def in_part(text: str, length: int) -> Explored | None:
-    """The model of a text, and a run of at most so many steps; None where a bound is missing or the initial step
-    fails."""
+    """Return the model of a spec and a bounded run, or None if a bound is missing or the initial step fails."""
     model = bounded(text)
     state = take_initial_step(model).state if model is not None else None
     if model is None or state is None:

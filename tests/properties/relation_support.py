@@ -77,7 +77,7 @@ QUEUE = 3
 
 
 def looking(writer: Writer) -> Iterator[str]:
-    """Properties over the messages under way and the history."""
+    """Draw properties about the messages in flight and the history."""
     choose, around = writer.choose, writer.around
     spot = Spot(around, None, observes=True, reads_self=False)
     for count in range(choose.number(1, 3)):
@@ -324,7 +324,7 @@ def told(step: Step, after: State | None) -> Taken:
 
 
 def chosen_constants(found: Encoded, unit: Unit, tables: Tables) -> Iterator[dict[str, Term]]:
-    """The values with which a unit's constants are tried: those of a message under way, or all."""
+    """Return the values to try for a unit's constants, which are those of a message in flight, or else all values."""
     setting = found.setting
     chosen = [one for one in unit.constants if one.name.startswith("chosen.")]
     if chosen:

@@ -1,5 +1,6 @@
-"""Numbers that are computed from how many processes there are and from their order, as they are written down for any
-number of processes: what is said of them is true for so many if and only if the reference semantics says so."""
+"""Formulas about numbers that depend on the cluster size and the order of processes agree with the reference semantics
+at each size.
+"""
 
 from __future__ import annotations
 

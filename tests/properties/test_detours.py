@@ -1,6 +1,7 @@
-"""Partial order reduction on automata drawn by chance, which have many ways to one place and send this or that on them.
+"""Partial-order reduction on random automata that have many paths to each location and send messages along them.
 
-Each combination of their places is asked for, so that nothing can be lost or made up unseen."""
+Every combination of locations is a goal, so a state that is lost or invented changes the result.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""What one of two protocols does that the other does not: the native search against the reference semantics of both,
-and that against runs taken one by one, on protocols drawn by chance with a mistake planted in them."""
+"""The native search for differences between a random protocol and its mutant agrees with the reference semantics, which
+in turn agrees with an enumeration of runs.
+"""
 
 from __future__ import annotations
 

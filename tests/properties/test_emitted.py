@@ -1,4 +1,4 @@
-"""Emitted code of protocols drawn by chance: it is shown to be the protocol, and behaves as the reference semantics."""
+"""The generated code of a random protocol is proved equivalent to it, and behaves as the reference semantics does."""
 
 from __future__ import annotations
 

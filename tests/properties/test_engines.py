@@ -1,7 +1,6 @@
-"""The engines and the exports against the reference semantics, on protocols drawn by chance.
+"""The engines and the exports agree with the reference semantics on random protocols.
 
-Whatever is different between two readers of one protocol is a bug in one of them: another state, another number of
-orbits, another verdict, a counterexample of another length.
+Any difference in a state, an orbit count, a verdict or the length of a counterexample is a bug in one of them.
 """
 
 from __future__ import annotations

@@ -79,7 +79,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def said(kind: str, file: Path, content: bytes) -> object:
-    """What a file says, or what is said against it; anything but a refusal fails the test."""
+    """Return a file's contents or the reason why it is rejected. Any other exception fails the test."""
     file.write_bytes(content)
     try:
         return READERS[kind](file)

@@ -1,4 +1,4 @@
-"""Protocols drawn by chance: written otherwise, one has the same identity; where it takes another step, it has not."""
+"""A random protocol keeps its identity if it is written differently, and changes it if it takes different steps."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Searches that end early and go on, on protocols drawn by chance."""
+"""Searches of random protocols that are interrupted and resumed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every text drawn by chance is a protocol, and means the same however often and in whatever layout it is read."""
+"""Every random spec is valid, and its meaning does not depend on its layout or on how often it is parsed."""
 
 from dataclasses import replace
 

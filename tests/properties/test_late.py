@@ -1,4 +1,4 @@
-"""How late something comes about: the native search against the reference semantics, on protocols drawn by chance."""
+"""The native search for response times agrees with the reference semantics on random protocols."""
 
 from __future__ import annotations
 

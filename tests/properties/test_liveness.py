@@ -1,4 +1,4 @@
-"""What can still be reached: the native search against the reference semantics, on protocols drawn by chance."""
+"""The native check of `recovers` agrees with the reference semantics on random protocols."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""What `check --for` says of higher bounds, and `mutate` of a planted mistake, against the reference semantics, on
-protocols drawn by chance."""
+"""The results of `check --for` and `mutate` agree with the reference semantics on random protocols."""
 
 from __future__ import annotations
 
@@ -109,7 +108,7 @@ def but_for(lines: set[int], mistake: Mutation) -> Mutation:
 @drawn
 @given(models(300), st.randoms(use_true_random=False))
 def test_mutant_classification_matches_reference(found: Explored, chance: Random) -> None:
-    """In what is never taken in the spec itself, no mistake is planted, and it is not asked for."""
+    """Code that never runs in the original spec is not mutated."""
     protocol = with_a_tight_claim(found, chance)
     base = by_the_reference(protocol)
     assume(not fails(base))

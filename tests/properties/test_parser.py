@@ -15,7 +15,7 @@ from tests.support.profiles import examples
 
 
 def refusal(text: str) -> SpecError | None:
-    """What is said against the text; anything but a SpecError with places in the text fails the test."""
+    """Return the error for a text. Anything but a SpecError with locations in the text fails the test."""
     source = Source("fuzz.elect", text)
     try:
         parse(source)

@@ -1,7 +1,8 @@
-"""Partial order reduction against the full search and the reference semantics, on protocols drawn by chance.
+"""Partial-order reduction agrees with the full search and the reference semantics on random protocols.
 
-A protocol's own properties are few, and mostly false at once. So each is given many more, which name what some
-processes hold at one time, before and after a step: some of that comes about late, and some never."""
+A random protocol has few properties, and most are false at once. Each therefore gets many more, which describe the
+states of several processes before and after a step. Some of those states are reached late, and some never.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +42,7 @@ FAULTS = ("none", "restart", "restart", "restart up to 1", "crash", "crash up to
 
 
 def _facts(text: str, kind: ProcessKind, who: str, after: str = "{}") -> Iterator[str]:
-    """What may be said of a process, `n.` or self; with `next({})`, of what it is after a step."""
+    """Return statements about a process, which is `n.` or self. With `next({})`, they describe it after a step."""
     for variable in (one for one in kind.variables if re.search(rf"\b{one.name}:", text)):  # no part of a pair
         held = after.format(f"{who}{variable.name}")
         match variable.type:

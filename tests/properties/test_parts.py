@@ -1,4 +1,4 @@
-"""Searches from disk and by several workers, against one table and the reference semantics, on protocols by chance."""
+"""Searches on disk and with several workers agree with the plain search and the reference on random protocols."""
 
 from __future__ import annotations
 

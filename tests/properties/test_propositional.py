@@ -1,4 +1,4 @@
-"""Clauses against Z3, on formulas of protocols drawn by chance: what has a model must not become unsatisfiable."""
+"""A formula of a random protocol that Z3 can satisfy stays satisfiable in conjunctive normal form."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""Definitions of quorums, drawn by chance, in formulas: a set is a quorum there if and only if it is one in the
-reference semantics."""
+"""For random definitions of quorums, the formulas and the reference semantics accept the same sets."""
 
 from __future__ import annotations
 

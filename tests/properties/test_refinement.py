@@ -1,5 +1,8 @@
-"""Protocols drawn by chance, each against itself with a statement less: what is proved to refine does, in whole runs
-of the reference semantics; and where that is not proved, the reference has taken the step that is shown."""
+"""Refinement between a random protocol and a copy that lacks one statement.
+
+A proved refinement holds for whole runs of the reference semantics. Otherwise, the reference can take the reported
+step.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""The formulas of states and steps against the reference semantics, on protocols drawn by chance: for fixed sizes a
-step is in the relation if and only if the reference takes it, and a property is true of a state in both or in neither.
+"""The formulas of states and steps agree with the reference semantics on random protocols of fixed sizes.
+
+A step is in the relation exactly if the reference takes it, and both give each property the same value.
 """
 
 from __future__ import annotations
@@ -53,8 +54,7 @@ from tests.support.profiles import examples
 
 FIXED, QUANTIFIED, ANY = "fixed", "quantified", "any number"
 in_every_form = pytest.mark.parametrize("form", [FIXED, QUANTIFIED, ANY])
-"""The formulas of a fixed size, those with quantifiers over processes, and those of any number of processes (looked at
-where there are so many)."""
+"""Return the formulas for a fixed size, with quantifiers over processes, and for any size instantiated at that one."""
 
 
 def formed(found: Encoded, form: str) -> Encoded | None:

@@ -1,4 +1,4 @@
-"""Random walks against the search of all states, on protocols drawn by chance."""
+"""Random walks agree with the exhaustive search on random protocols."""
 
 from __future__ import annotations
 

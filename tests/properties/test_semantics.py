@@ -1,4 +1,4 @@
-"""What the reference semantics promises, on protocols drawn by chance."""
+"""The guarantees of the reference semantics hold on random protocols."""
 
 from collections import Counter
 
@@ -29,7 +29,7 @@ from tests.properties.protocols import Explored, models
 from tests.support.profiles import examples
 
 SOME = 25
-"""Of so many states of a model each thing is asked: they are spread over all of them."""
+"""The number of states of a model to test. They are spread evenly over all of its states."""
 
 SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large)
 drawn = settings(max_examples=examples(25), deadline=None, suppress_health_check=SLOW)

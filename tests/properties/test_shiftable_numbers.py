@@ -168,7 +168,7 @@ def natively_the_same(of: Model, wanted: frozenset[str]) -> int:
                 elif one.state is not None:
                     target = built.find(built.canonicalise(explorer.encode(one.state)))
                     assert target is not None
-                    # A step that shifts all of a state, or sends in vain, comes back to it.
+                    # A step that shifts the whole state, or whose messages have no effect, returns to that state.
                     expected |= {(target, action_of(one.step))} if target != number else set()
             assert led[number] == expected
         return len(built)

@@ -1,4 +1,4 @@
-"""Whether what is true stays true: the native search against the reference semantics, on protocols drawn by chance."""
+"""The native check of `stays` agrees with the reference semantics on random protocols."""
 
 from __future__ import annotations
 

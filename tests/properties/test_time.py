@@ -1,4 +1,4 @@
-"""The engines against the reference semantics on protocols with time, drawn by chance; and what time promises."""
+"""The engines agree with the reference semantics on random timed protocols, and time obeys its rules."""
 
 from __future__ import annotations
 
@@ -91,8 +91,9 @@ def test_engines_give_same_verdict(found: Explored) -> None:
 @drawn
 @given(timed_models(limit=600))
 def test_clocks_track_armed_timers_and_respect_limits(found: Explored) -> None:
-    """A count is -1 exactly where its timer is not armed; a timer that must fire stops time; and time never stops for
-    good but where a step fails or a bound stops it."""
+    """A count is -1 exactly if its timer is not armed, and a timer that must fire stops time. Time stops permanently
+    only where a step fails or a bound is reached.
+    """
     model = found.model
     clocks = model.protocol.clocks
     assert clocks is not None
@@ -107,7 +108,7 @@ def test_clocks_track_armed_timers_and_respect_limits(found: Explored) -> None:
         ticks = [one for one in successors if one.step.kind is StepKind.TICK]
         assert len(ticks) <= 1
         if not successors:
-            # A free timer may fire and begin anew without anything being different.
+            # An untimed timer may fire and be reset without changing the state.
             for clock in clocks.timers:
                 for process in state.processes[model.kind_index[clock.kind]]:
                     assert process.values[model.variable_index[clock.kind, clock.variable]] < 0

@@ -1,4 +1,4 @@
-"""Traces of protocols drawn by chance: whatever happens in them can be saved, replayed, explained and drawn."""
+"""Every trace of a random protocol can be saved, replayed, explained and drawn."""
 
 import json
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Whatever names, numbers and signs of a whole spec are exchanged for, it is a protocol, or is told what is wrong."""
+"""A spec in which names, numbers and operators were replaced is either valid or gets a diagnostic."""
 
 from __future__ import annotations
 

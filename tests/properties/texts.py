@@ -63,7 +63,7 @@ def _greedy(random: Random, depth: int) -> list[Part]:
 
 
 def _looked_at(random: Random) -> list[Part]:
-    """Messages under way, or who has led."""
+    """Draw an expression about messages in flight or earlier leaders."""
 
     def carrying() -> list[Part]:
         return [Part(_name(random)), Part("("), *_listed(random, lambda: [Part(_name(random))]), Part(")")]
@@ -351,5 +351,5 @@ def _whole(random: Random, made: Lines) -> Lines:
 
 
 def grammatical_texts(most: int = 4) -> st.SearchStrategy[str]:
-    """Texts of up to so many items."""
+    """Draw texts with a bounded number of declarations."""
     return st.builds(text, st.randoms(use_true_random=False), st.integers(1, most))

@@ -17,7 +17,7 @@ from tests.paths import ROOT
 SECTOR = 512
 """Bytes that a disk writes whole or not at all."""
 SUBSETS = 5
-"""With up to so many writes under way, every subset of them is tried; with more, some."""
+"""With at most this many pending writes, every subset of them is tried. With more, a sample is tried."""
 
 Files = dict[str, bytes]
 """Contents by file name."""

@@ -13,7 +13,7 @@ from tests.runtime.node_support import Cluster, cluster_of_three
 
 @contextlib.asynccontextmanager
 async def led_by_the_first(folder: Path, ports: list[int]) -> AsyncIterator[Cluster]:
-    """A cluster whose timeouts are longer than a busy machine stands still."""
+    """Open a cluster that node1 leads, with timeouts that outlast any pause of a busy machine."""
     async with cluster_of_three(folder, ports, {"election": "60 s .. 90 s", "heartbeat": "50 ms"}) as cluster:
         first = cluster.nodes[1].replica
         while not all(cluster.nodes[1].status().connected.values()):

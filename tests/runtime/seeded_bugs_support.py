@@ -16,7 +16,7 @@ Patch = Callable[[pytest.MonkeyPatch], None]
 
 
 def forget_on_restart(patch: pytest.MonkeyPatch) -> None:
-    """A node begins anew after a crash."""
+    """Make a node start from its initial state after a crash."""
     patch.setattr(Replica, "_restore_state", lambda self, stored: self.process.initial(self.everyone))
 
 

@@ -1,4 +1,4 @@
-"""What a node is told, and what it refuses to be told."""
+"""The settings that a node accepts and those that it rejects."""
 
 from __future__ import annotations
 

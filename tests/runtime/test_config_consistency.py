@@ -1,4 +1,4 @@
-"""Nodes that run otherwise than the others are told of, with what to do."""
+"""A node warns about peers whose configuration differs, and gives the remedy."""
 
 from __future__ import annotations
 

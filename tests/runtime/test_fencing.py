@@ -360,7 +360,7 @@ def test_real_postgresql_rejects_stale_token_after_lock_wait(server: Path) -> No
 
 
 class Service:
-    """An application that writes down the tokens that reach it, each when it is told to go on."""
+    """An application that records the tokens that reach it, and handles each request when the test allows it."""
 
     def __init__(self) -> None:
         self.written: list[str] = []

@@ -304,7 +304,7 @@ def test_failing_callback_on_close_leaks_no_resources(tmp_path: Path, ports: lis
 
 
 def test_callbacks_run_once_despite_failing_or_reentrant_callback(tmp_path: Path, ports: list[int]) -> None:
-    """One fails, another one stops the node; those after them are told what is true then, and once."""
+    """One callback fails and another stops the node. The later ones are called once, with the current state."""
     told: list[int | None] = []
 
     def fails(_: int | None) -> None:

@@ -306,7 +306,7 @@ def test_one_wiped_disk_is_safe_under_random_faults(seed: int) -> None:
 
 
 def troubled(world: Simulated, random: Random) -> tuple[Name | None, set[Name]]:
-    """Cuts nodes off and starts them anew, and empties one disk: whose, and who is kept out in the end."""
+    """Inject partitions, restarts and one lost disk. Return the node that lost it, and the nodes that stay out."""
     emptied: Name | None = None
     network = world.cluster.network
     for _ in range(14):

@@ -1,4 +1,4 @@
-"""A process at work: the order in which a step takes effect, and what follows when a part of it fails."""
+"""The order in which a replica's step takes effect, and what happens when a part of it fails."""
 
 from __future__ import annotations
 
@@ -210,7 +210,7 @@ def test_system_suspend_shortens_leader_lease() -> None:
     scene.happened.clear()
     scene.loop.run(scene.loop.time() + 0.1, lambda: ("changed", 1) in scene.happened)
     assert scene.replica.leads_until() == pytest.approx(until - 3600.0)
-    assert ("changed", 1) in scene.happened  # whoever is told looks at the clock
+    assert ("changed", 1) in scene.happened  # a callback reads the clock
 
 
 def test_acks_for_messages_sent_before_suspend_do_not_confirm_leader() -> None:

@@ -65,7 +65,7 @@ def old_answers_count(patch: pytest.MonkeyPatch) -> None:
 
 
 def leads_without_being_confirmed(patch: pytest.MonkeyPatch) -> None:
-    """The service is told whatever the protocol says."""
+    """Make the node report the protocol's token without any confirmation."""
     patch.setattr(Replica, "leading", lambda self: self.token)
 
 

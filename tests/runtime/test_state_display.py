@@ -1,4 +1,4 @@
-"""A state as people are told of it."""
+"""How a node's state is displayed."""
 
 from __future__ import annotations
 

@@ -439,7 +439,7 @@ def after_opening(events: list[Event]) -> list[Event]:
 
 
 def told(events: list[Event]) -> int:
-    """The number of the last state of which was said that it is stored, or that it was loaded."""
+    """Return the number of the last state that was reported as stored or loaded."""
     return max((int(event.text.split()[1]) for event in events if isinstance(event, Said)), default=0)
 
 

@@ -13,7 +13,7 @@ from oneleader.runtime.threads import Election
 from tests.runtime.node_support import settings
 
 STANDS = {"election": "1 s .. 2 s", "heartbeat": "50 ms"}
-"""Of the node that is to lead, for longer than a busy machine stands still."""
+"""The timers of the node that is to lead, which outlast any pause of a busy machine."""
 FOLLOWS = {"election": "1000 s .. 2000 s", "heartbeat": "50 ms"}
 """Of those that are not."""
 

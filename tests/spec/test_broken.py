@@ -1,4 +1,4 @@
-"""The broken specs: each is violated as its header says, and holds once its one flaw is mended."""
+"""Each broken spec is violated as its header says, and holds once its one flaw is corrected."""
 
 from __future__ import annotations
 

@@ -109,7 +109,7 @@ def test_clock_counting_from_free_timer_is_unbounded() -> None:
 
 
 def further(original: Any, by: int) -> Any:
-    """Tops that are higher by so many ticks."""
+    """Return the limits, raised by a number of ticks."""
 
     def tops(*given: Any) -> Mapping[tuple[str, str], int]:
         found: Mapping[tuple[str, str], int] = original(*given)

@@ -1,4 +1,4 @@
-"""What the world does is said once; and a fault of which nothing is said is refused by all who read protocols."""
+"""The environment is described in one place, and every back end rejects a fault that has no description."""
 
 from __future__ import annotations
 

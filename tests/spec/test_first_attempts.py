@@ -1,4 +1,4 @@
-"""Whoever writes as in another language is told what to write instead, and that is not refused in its turn."""
+"""Syntax from other languages gets a suggested replacement, which is then accepted."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What people type wrong, and what they are told: a golden text for each typical mistake."""
+"""The diagnostic for each typical syntax error matches its golden file."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A text is the same, whoever saved it; what is no text is told with its place."""
+"""A text is decoded alike whichever editor saved it, and invalid bytes are reported with their location."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""redis-py's own Lock, taken anew each third of its time, with an end to each answer: PORT TIMEOUT."""
+"""An elector that uses redis-py's Lock with a socket timeout, and renews it three times per lease: PORT TIMEOUT."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Emitted packages, loaded from their text, and held against the reference semantics."""
+"""Load generated packages from their text, and compare them with the reference semantics."""
 
 from __future__ import annotations
 

@@ -59,7 +59,7 @@ def test_requests_of_older_terms_are_dead() -> None:
 
     assert is_dead((2, None, "follower"), "request_vote", 1, 1)
     assert not is_dead((1, None, "follower"), "request_vote", 1, 2)
-    # Having voted for another in this term is for ever; the same candidate may ask again.
+    # A vote for another candidate in this term is final, but the same candidate may ask again.
     assert is_dead((2, 2, "follower"), "request_vote", 1, 2)
     assert not is_dead((2, 1, "follower"), "request_vote", 1, 2)
     # A vote counts for a candidate of its term, and a leader is none any more in that term.

@@ -1,4 +1,4 @@
-"""What a system puts into a folder by itself is told from what somebody put there."""
+"""Files that the operating system puts into a directory are distinguished from the user's files."""
 
 from __future__ import annotations
 

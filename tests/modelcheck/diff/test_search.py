@@ -86,7 +86,7 @@ def test_spec_with_fewer_behaviours_has_no_extra_run() -> None:
 
 
 def test_lost_durability_differs_only_with_restarts() -> None:
-    """To who has kept everything it is no step, before somebody has told the number."""
+    """A restart is invisible in the spec that keeps its state, until a message reveals the number."""
     volatile = changed("durable count", "count")
     assert lengths(volatile, "count") == (5, 2)
     without = changed("faults: restart", "faults: none", volatile)

@@ -1,4 +1,4 @@
-"""What a cluster survives: known answers, and the search held against reachability in the whole graph."""
+"""The fault tolerance search, tested against known answers and against reachability in the whole graph."""
 
 from __future__ import annotations
 
@@ -162,8 +162,9 @@ def test_leader_that_cannot_be_replaced_is_reported() -> None:
 
 
 def test_reached_bound_gives_unknown() -> None:
-    """A node that needs the other's consent goes on asking for ever. That numbers are not known makes its condition
-    possible as well, so that nothing is shown either way."""
+    """A node that needs the other's consent asks forever. Unknown numbers also make its goal possible, so neither
+    answer can be shown.
+    """
     text = DUEL.replace("MAY", "true").replace("NETWORK", "loss, duplication, reordering").replace("FAULTS", "none")
     late = text.replace("if role == ready and t == term:", "if role == ready and t == term and t > 7:")
     protocol, _ = check(Source("late.elect", late))
@@ -208,7 +209,7 @@ def plainly(model: Model, state: State, scenario: Scenario) -> State:
 
 
 def goes_on(model: Model, scenario: Scenario, state: State) -> dict[State, Name]:
-    """The states after one step that is no fault, each with who took it."""
+    """Return the successors by a step that is not a fault, each with the process that took the step."""
     return {
         after.state: after.step.process
         for after in list_successors(model, state)

@@ -1,4 +1,4 @@
-"""Scenarios: each one once, up to symmetry, held against all that there are."""
+"""The scenarios include every possible one exactly once, up to symmetry."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ recovers eats: exists n in node: n.ate
 recovers mine: ate
 check quick: 2 nodes
 """
-"""Both take one and wait for the other's, for ever."""
+"""Each takes one and waits forever for the other's."""
 
 COUNTS = """\
 protocol counts

@@ -1,4 +1,4 @@
-"""How late something comes about, of protocols in which that can be added up by hand."""
+"""Response times of protocols for which they can be calculated by hand."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def how_late(text: str, name: str, *, native: bool = True) -> BoundedResponseRes
         ("who_is_left", (("delay 1 s", "delay 1 s, drift 1 in 10"), ("crash of client", "drift")), 1 + 12 + 3 + 1 + 1),
         # A free timer has the duration that the spec says.
         ("somebody", (("delay 1 s", "delay 1 s, free retry"),), 2 + 1 + 1),
-        # Where no delay is said, messages take no time.
+        # Without a declared delay, messages take no time.
         ("somebody", ((", delay 1 s", ""),), 2),
         ("who_is_left", ((", delay 1 s", ""),), 10 + 2),
     ],

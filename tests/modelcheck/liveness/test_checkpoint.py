@@ -1,4 +1,4 @@
-"""A question about the future that goes on from its file comes to what one comes to that was never interrupted."""
+"""A liveness check that resumes from its checkpoint gives the same result as an uninterrupted one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How a run that goes on for ever is drawn, and what files for other tools say of it."""
+"""Charts and exports of infinite runs."""
 
 from __future__ import annotations
 
@@ -50,5 +50,5 @@ def test_itf_has_loop_only_for_closed_lasso() -> None:
     assert closed["loop"] == closed["#meta"]["repeats_from"] == made("no terms").loop
     without = [{key: value for key, value in state.items() if key != "#meta"} for state in closed["states"]]
     assert without[closed["loop"]] == without[-1]
-    # Terms are higher after each round: it is no loop of states.
+    # Terms are higher after each round, so the states do not form a cycle.
     assert "loop" not in rising and rising["#meta"]["repeats_from"] == 3

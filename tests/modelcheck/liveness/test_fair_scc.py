@@ -64,7 +64,7 @@ def around(steps: list[Step], inside: frozenset[int], start: int) -> set[int]:
 
 
 def is_fair(steps: list[Step], inside: frozenset[int], promises: FairnessSets) -> bool:
-    """Whether a run can visit just these states for ever: there is a way from each to each, and all is kept."""
+    """Return whether a fair run can visit exactly these states forever, which must then be strongly connected."""
     if any(around(steps, inside, state) != inside for state in inside):
         return False
     within = [step for step in steps if step[0] in inside and step[1] in inside]

@@ -1,4 +1,4 @@
-"""What comes about in every fair run, and the runs in which it does not."""
+"""`leads_to` properties, and the fair runs that violate them."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ leads_to somebody: true ~> exists n in node: n.inside
 
 @engines
 def test_fairness_applies_per_process(native: bool) -> None:
-    """In a graph of orbits, one node in and out for ever would look as if it were everybody's turn now and then."""
+    """Under symmetry reduction, one node that enters and leaves forever would look like all nodes taking turns."""
     assert reason(STARVES, "3 nodes", "everybody", "weak action", native) == HOLDS_REASON
     assert reason(STARVES, "3 nodes", "everybody", "weak action out", native) == SOME
     assert reason(STARVES, "3 nodes", "somebody", "weak action out", native) == SOME
@@ -187,7 +187,7 @@ def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
         # Whoever is down need not come up, also in the calm.
         ("eventually calm, weak timeout, weak delivery", SOME),
         ("eventually calm, weak timeout, weak delivery, weak recovery", HOLDS_REASON),
-        # It goes down and comes up for ever: what it is sent can be delivered now and then.
+        # It crashes and restarts forever, so delivery to it is enabled only intermittently.
         ("weak timeout, weak delivery, weak recovery", SOME),
         ("strong timeout, strong delivery, weak recovery", HOLDS_REASON),
     ],
@@ -240,7 +240,7 @@ def test_raft_split_vote_depends_on_fairness() -> None:
 @pytest.mark.slow
 @needs_compiler
 def test_lasso_with_unbounded_terms_is_found() -> None:
-    """Terms rise for ever: within a bound there would be no run to speak of."""
+    """Terms rise without limit, so no bound contains the run."""
     for fairness in ("weak timeout", "weak timeout, weak delivery", "eventually calm, weak timeout, strong delivery"):
         assert reason(CLAIMS, "2 nodes, term <= 2", "nobody", fairness, True) == SOME
     assert reason(CLAIMS, "2 nodes, term <= 2", "one", "none", True) == SOME

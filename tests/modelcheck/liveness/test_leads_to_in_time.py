@@ -1,4 +1,4 @@
-"""What comes about in every fair run where clocks run: time passes for ever, and waits for what is due."""
+"""`leads_to` properties of timed specs, in which time diverges but cannot pass a deadline."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.modelcheck.liveness.specs import changed
 
 @pytest.mark.parametrize("native", [pytest.param(True, marks=needs_compiler), False])
 def test_timed_timers_fire_without_fairness_assumption(native: bool) -> None:
-    """That somebody takes notes for ever within one moment keeps nobody from leading."""
+    """A run with infinitely many steps in one instant does not count as a run without a leader."""
     for claim, expected in (("one", HOLDS_REASON), ("turns", SOME))[native:]:
         assert reason(BEATS, "2 nodes, channel <= 2", claim, "eventually calm", native) == expected
 
@@ -23,7 +23,7 @@ def test_timed_timers_fire_without_fairness_assumption(native: bool) -> None:
     ("timed", "faults", "fairness", "expected"),
     [
         ("tick 1 s", "none", "eventually calm", HOLDS_REASON),
-        # What has no limit may be put off for ever, unless it is promised.
+        # A step without a deadline can be postponed forever, unless it is assumed to be fair.
         ("tick 1 s, free lost", "none", "eventually calm", SOME),
         ("tick 1 s, free lost", "none", "eventually calm, weak timeout", HOLDS_REASON),
         ("tick 1 s", "pause", "eventually calm", SOME),

@@ -1,4 +1,4 @@
-"""Saved traces of what does not come about: real ones are accepted, and nothing is believed that they say."""
+"""Replay accepts real liveness counterexamples, and verifies every claim that they make."""
 
 from __future__ import annotations
 

@@ -36,7 +36,7 @@ HASTY = changed(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
         (STABLE, "a_leader", SETTLES),
         (HASTY, "a_leader", WAVERS),
         (STABLE, "notes", WAVERS),
-        # An application may always ask: that is no reason to say that it does not stay.
+        # An application can always make a request, which does not violate `stays`.
         (changed(STABLE, ("action note", "input note()")), "notes", SETTLES),
         # Without time a timer fires whenever it likes.
         (changed(STABLE, ("timed: tick 1 s, delay 1 s\n", "")), "a_leader", WAVERS),

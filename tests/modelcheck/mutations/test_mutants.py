@@ -1,4 +1,4 @@
-"""Mistakes planted in a spec: each is a spec that differs in one place, and says where."""
+"""Each mutant is a spec that differs from the original in one place, and reports that place."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A search that ends early and goes on from its file comes to what one comes to that was never interrupted."""
+"""A search that resumes from its checkpoint gives the same result as an uninterrupted one."""
 
 from __future__ import annotations
 

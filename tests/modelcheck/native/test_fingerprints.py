@@ -1,4 +1,4 @@
-"""Hash compaction: the same search in less memory, and omissions as often as is said."""
+"""Hash compaction gives the same search in less memory, and omits states at the reported rate."""
 
 from __future__ import annotations
 

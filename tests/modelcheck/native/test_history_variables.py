@@ -1,4 +1,4 @@
-"""Properties that look at messages under way, and at who has led: the native explorer against the reference."""
+"""The native explorer agrees with the reference on properties about messages in flight and earlier leaders."""
 
 from __future__ import annotations
 

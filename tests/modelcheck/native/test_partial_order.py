@@ -184,7 +184,7 @@ action tick if count < 2:
 
 
 def test_fault_that_sends_only_dead_messages_is_not_counted() -> None:
-    """To the reference, which has the messages still, it is no step."""
+    """The reference still has the messages, so the fault does not change its state."""
     assert everything(reduced_explorer(models.model(RESTARTING, (2,)))).states == 1
 
 

@@ -1,5 +1,6 @@
-"""The strongest help that one could give to the proof of a broken spec: the invariant that proves it once its flaw is
-mended. `python -m tests.modelcheck.proof.helped` finds these invariants, and what becomes of each in the broken spec.
+"""The strongest help for the proof of a broken spec, which is the invariant that proves the corrected spec.
+
+`python -m tests.modelcheck.proof.helped` finds these invariants, and reports what becomes of each in the broken spec.
 """
 
 from __future__ import annotations
@@ -28,13 +29,13 @@ TABLE = Path(__file__).with_name("refutations.json")
 SIZES = (3, 4, None)
 
 COVERED = {"auto_down": ("2 * size(votes) > size(node)", "quorum(votes)")}
-"""What to say in a mended spec so that proofs cover it."""
+"""The edits that bring a corrected spec within reach of the prover."""
 NOT_THERE: dict[tuple[str, int], str] = {
     ("demoted_leader_votes_again", 4): "any two quorums of 4 nodes share two of them, and only the leader votes twice",
     ("half_is_enough", 3): "half of 3 nodes is 2 of them, which is a majority",
     ("votes_as_a_number", 3): "with 3 nodes one vote besides one's own is a majority already",
 }
-"""Where a broken spec is as safe as a mended one."""
+"""The cases in which a broken spec is as safe as the corrected one."""
 REFUSED: dict[tuple[str, int | None], str] = {
     ("auto_down", None): "`size` of a set outside the definition of `quorum`",
     ("votes_as_a_number", None): "`*` on numbers",
@@ -51,7 +52,7 @@ def mended_text(name: str) -> str:
 
 
 def clauses_for(name: str) -> list[str]:
-    """The invariant of the mended spec, clause by clause."""
+    """Return the clauses of the corrected spec's invariant."""
     text = (INVARIANTS / f"{name}.clauses").read_text(encoding="utf-8")
     return [one for one in re.split(r"^(?=invariant )", text, flags=re.MULTILINE) if one]
 
@@ -150,7 +151,7 @@ def refutations_of(name: str) -> dict[str, list[Step]]:
 
 
 def search_invariants(chosen: list[str]) -> Iterator[tuple[str, str]]:
-    """What proves each mended spec."""
+    """Search for the invariant of each corrected spec."""
     for name in chosen:
         proof = prove(check(Source(f"{name}.elect", mended_text(name)))[0], ProofOptions(), lambda _: None)
         print(f"{name}: {'proved' if proof.proved else proof.unproved}", file=sys.stderr, flush=True)

@@ -114,7 +114,7 @@ def _keys(table: dict[str, list[list[str]]]) -> Table:
 
 
 def table_text() -> str:
-    """The table anew; both sizes at once."""
+    """Compute the table again, for both sizes at once."""
     with process_pool(len(SIZES)) as pool:
         made = dict(zip(map(format_size, SIZES), pool.map(found_for, SIZES), strict=True))
     whole = {

@@ -27,10 +27,9 @@ BRIEFLY = 2.0
 """For whether a solver takes something for proved that it should not; it may well say `unknown`."""
 
 INSTANCES = (3, 2, 1)
-"""So many processes are looked at where there is any number. What is too much for the solver with three may not be with
-fewer."""
+"""The cluster sizes that stand for any number of nodes. A query that is too hard for three may be easy for fewer."""
 SEEDS = (0, 1, 2)
-"""What Z3 draws decides whether it comes upon a model at once or searches in vain."""
+"""Whether Z3 finds a model quickly depends on its random seed."""
 
 Key = tuple[str, str]
 """An obligation, by what it is about and not by its number; and a goal of it."""
@@ -81,7 +80,7 @@ def questions(protocol: Protocol, size: int | None, clauses: Collection[str] | N
     asked: dict[Key, Obligation] = {}
     seen: dict[str, int] = {}
     for one in build_obligations(setting, invariant):
-        # A guard that is changed is no other handler; handlers of one event are told apart by their order.
+        # A handler with a changed guard is still the same handler. Handlers of one event are identified by their order.
         about = one.title.split(" if ")[0]
         seen[about] = seen.get(about, 0) + 1
         name = about if seen[about] == 1 else f"{about} ({seen[about]})"
@@ -99,12 +98,14 @@ NUMBERS = re.compile(r"^\(declare-sort (number|position) 0\)$", re.MULTILINE)
 
 
 def instance_of(text: str, size: int) -> str:
-    """An obligation about any number of processes with its sorts made what they stand for: so many processes, the
-    natural numbers, all quorums of more than half. Only declarations become definitions, and every axiom stays. So a
-    state that refutes the instance refutes the obligation; and a solver finds one, which it hardly ever does among
-    orders without an end.
+    """Instantiate an obligation about any number of processes with concrete sorts.
 
-    Integers stand for the natural numbers, as in 0, -1, 1, -2, 2, ...: then no quantifier needs a condition."""
+    The sorts become a fixed set of processes, the natural numbers, and all majorities. Only declarations become
+    definitions, and every axiom stays, so a state that refutes the instance refutes the obligation. A solver finds such
+    a state, which it hardly ever does for an unbounded abstract order.
+
+    The integers 0, -1, 1, -2, 2 and so on stand for the natural numbers, so that no quantifier needs a guard.
+    """
 
     def defined(text: str, old: str, new: Iterable[str]) -> str:
         assert text.count(f"\n{old}\n") == 1, f"{old!r} does not stand in the text once"

@@ -12,7 +12,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
-# Whoever has voted may have forgotten it in a later term, and the votes are no longer under way: on this network
+# A voter may have forgotten its vote in a later term, and the votes are no longer in flight. On this network,
 # nothing says any more why there is one leader.
 ELECTION = """protocol election
 

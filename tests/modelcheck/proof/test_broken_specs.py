@@ -45,7 +45,7 @@ LONG = {("bully", 4), ("lock_token_reused", None), ("term_forgotten", 4), ("term
 """Refutations that take a solver more than a few seconds."""
 TABLE = read()
 HARD = {"ballot_not_unique", "lock_without_fence", "prevotes_counted"}
-"""Specs that the search does not prove even when they are mended: their help may fall short of a proof."""
+"""The specs that the search does not prove even when they are corrected, so their invariants may be incomplete."""
 
 
 def tag(case: tuple[str, int | None]) -> str:
@@ -71,8 +71,9 @@ def test_every_spec_and_size_is_accounted_for() -> None:
     [pytest.param(*case, marks=pytest.mark.slow if case in LONG else (), id=tag(case)) for case in THERE],
 )
 def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) -> None:
-    """The invariant of the mended spec is all the help that there is, with the properties themselves. One clause after
-    the other has a step that breaks it; the last is the property."""
+    """The corrected spec's invariant and the properties are the strongest help. Each clause in turn is broken by some
+    step, and the last one is the property.
+    """
     steps = TABLE[name][format_size(size)]
     asked = asked_of(helped(name), size)
     if steps[0][0] == QUORUMS_INTERSECT:

@@ -1,4 +1,4 @@
-"""Beside the spec's own checks, a violation is looked for with one process more, if a proof is asked for of so many."""
+"""If a proof is requested for a larger size, the search for a violation adds one process to the spec's own checks."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What is proved of some sizes is told, whatever stands in the way at others."""
+"""A proof for some sizes is reported even if other sizes fail."""
 
 import pytest
 

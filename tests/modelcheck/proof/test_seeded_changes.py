@@ -27,8 +27,9 @@ WHATEVER: dict[Key, str] = {
 }
 """Goals that no change of a spec makes false."""
 BY_CONSTRUCTION = {"type_of_node_voted_for", "leaders_are_recorded"}
-"""Goals that steps keep whatever they do: a step stores one process or none, and records who leads after it. They do
-not follow from nothing: without the goal itself before the step, the solver has a counterexample to each."""
+"""The goals that every step preserves, because a step stores at most one process and records who leads after it. They
+are not tautologies: each has a counterexample unless it is assumed before the step.
+"""
 BY_PREMISE: set[Key] = {
     ("the invariant is preserved by: on timeout election", "led_so_request_vote_sent"),
     ("the invariant implies one_leader_per_token", "one_leader_per_token"),

@@ -1,4 +1,4 @@
-"""What is told of a check of a spec whose messages take time."""
+"""The output of a check of a spec whose messages take time."""
 
 from __future__ import annotations
 

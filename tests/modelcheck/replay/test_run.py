@@ -151,7 +151,7 @@ def test_replay_accepts_trace_without_violation() -> None:
 
 
 def test_replay_rejects_violation_under_excluded_fault() -> None:
-    """It can be false at their ends, and that is no violation."""
+    """The property may be false at the end of such a run without being violated."""
 
     def at_the_end(faults: str) -> Trace:
         text = SLEPT.replace("pause of client up to 1", faults)

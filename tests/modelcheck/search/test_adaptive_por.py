@@ -1,4 +1,4 @@
-"""When a search turns to partial order reduction, and what is said where something is wrong."""
+"""When a search switches to partial-order reduction, and how it reports a violation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What never happens in a check for want of a little more is told with the bound that stops it."""
+"""If a bound keeps something from happening in a check, the verdict names that bound."""
 
 from __future__ import annotations
 

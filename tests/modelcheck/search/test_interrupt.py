@@ -1,4 +1,4 @@
-"""Ctrl-C and limits end a search, and what was explored until then is told."""
+"""Ctrl-C and limits end a search, which then reports what it has explored."""
 
 from __future__ import annotations
 

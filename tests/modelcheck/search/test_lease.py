@@ -1,4 +1,4 @@
-"""What the lease client does for a reason, left out: each time, something is found, in so many steps."""
+"""Removing any safeguard from the lease client gives a counterexample of a known length."""
 
 from __future__ import annotations
 

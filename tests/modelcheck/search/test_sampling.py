@@ -1,4 +1,4 @@
-"""What is said of the run that random walks have found."""
+"""The report on a counterexample that random walks have found."""
 
 from __future__ import annotations
 

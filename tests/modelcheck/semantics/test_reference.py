@@ -1,4 +1,4 @@
-"""The reference semantics, rule by rule, on protocols of a few lines whose behaviours can be told by hand."""
+"""Each rule of the reference semantics, on protocols that are small enough to analyse by hand."""
 
 from __future__ import annotations
 

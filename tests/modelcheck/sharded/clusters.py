@@ -15,7 +15,7 @@ from oneleader.modelcheck.base.ray_cluster import LOOPBACK, confine_to_localhost
 
 @contextmanager
 def cluster_of(nodes: int, for_clients: bool = False) -> Iterator[tuple[Any, str]]:
-    """So many nodes of one core, and a head that offers none; with its address."""
+    """Start `nodes` workers of one core each and a head without cores, and yield the cluster and its address."""
     with confine_to_localhost(), create_temp_directory() as folder:
         from ray.cluster_utils import Cluster
 
@@ -36,4 +36,4 @@ def cluster_of(nodes: int, for_clients: bool = False) -> Iterator[tuple[Any, str
                 yield cluster, f"ray://{LOOPBACK}:{port}" if for_clients else cluster.address
             finally:
                 cluster.shutdown()
-                gc.collect()  # what Ray has left open is told of here, where that is ignored
+                gc.collect()  # collects the resources that Ray has left open while their warnings are ignored

@@ -1,4 +1,4 @@
-"""A search in parts goes on from its file, with any number of workers, however the last one ended."""
+"""A sharded search resumes from its journal with any number of workers, however the previous run ended."""
 
 from __future__ import annotations
 

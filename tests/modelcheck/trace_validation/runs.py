@@ -53,7 +53,7 @@ def simulated(
     happenings: tuple[Happening, ...] = (crash, partition, pause),
     link: Link = Link(loss=0.05, duplication=0.05),  # noqa: B008 - immutable
 ) -> Files:
-    """The files of a run of Raft's nodes to which so many things happen."""
+    """Return the traces of a simulated Raft cluster under a given number of faults."""
     processes, sizes = {"node": PROCESS}, {"node": nodes}
     recorder = Recorder(processes, sizes)
     cluster = cluster_of(processes, sizes, seed, link, seen=recorder)

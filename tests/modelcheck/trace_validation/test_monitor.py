@@ -1,4 +1,4 @@
-"""Simulated clusters, each step of which is held against the model; what goes wrong, and in how few steps."""
+"""The monitor validates each step of a simulated cluster against the model, and shrinks a failing run."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ from tests.modelcheck.trace_validation.runs import Files, text_of
 
 
 class Walk:
-    """A walk so far: the lines of each process, and the letters under way."""
+    """A random walk so far, with each process's trace lines and the messages in flight."""
 
     def __init__(self, protocol: Protocol, sizes: tuple[int, ...], seed: int) -> None:
         self.model = Model(protocol, sizes, Caps({}, {}, 0), protocol.network, protocol.faults, 4)
@@ -96,7 +96,7 @@ class Walk:
             self.line(step.process, what, process_state(self.model, self.state, step.process), taken.sent)
 
     def lost(self, lost: Packet) -> int:
-        """Which of the letters under way it is: without it the link holds what the state says."""
+        """Return which message in flight has to be lost for the link to match the state."""
         ends = lost.sender, lost.receiver
         after = next((link.queue for link in self.state.links if (link.sender, link.receiver) == ends), ())
         on_link = [at for at, (_, one) in enumerate(self.under_way) if (one.sender, one.receiver) == ends]

@@ -195,7 +195,7 @@ def test_two_leaders_of_one_term_are_named() -> None:
     )
 
 
-# Messages under way, and who has led -------------------------------------------------------------------------------
+# Messages in flight, and earlier leaders ------------------------------------------------------------------------------
 
 
 LOOKS = """protocol looks

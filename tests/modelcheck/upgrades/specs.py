@@ -56,7 +56,7 @@ CHOICES = VOTES.replace("protocol votes", "protocol choices").replace("voted_for
 FOUNDED = VOTES.replace("protocol votes", "protocol founded").replace(
     "    leads: bool", "    durable members: set of node = founders\n    leads: bool"
 )
-"""Is told of founders."""
+"""A spec with `founders`."""
 
 PLEAS = VOTES.replace("protocol votes", "protocol pleas").replace("request_vote", "plea")
 """Asks for votes with a message that nobody knows yet."""

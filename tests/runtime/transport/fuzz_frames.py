@@ -143,7 +143,7 @@ def mutated(random: Random) -> bytes:
 
 
 async def throw_mutated(seed: int, inputs: int) -> None:
-    """So many inputs, drawn from the seed."""
+    """Feed in a given number of random inputs."""
     random = Random(seed)
     for _ in range(inputs):
         await throw(mutated(random))

@@ -1,4 +1,4 @@
-"""Two nodes come to know each other, or tell each other why not; nothing that is said to them does harm."""
+"""Two nodes identify each other or give the reason for a refusal, and no input makes the handshake raise."""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ def disturb(limits: Limits, how: Callable[[Node, Callable[[], Awaitable[Streams]
 
 
 async def closed(reader: asyncio.StreamReader) -> bytes:
-    """What is said until the connection is closed."""
+    """Return what the node sends before it closes the connection."""
     said = b""
     try:
         async with asyncio.timeout(15):

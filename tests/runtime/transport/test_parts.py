@@ -24,7 +24,7 @@ from tests.runtime.transport.nodes import ONE, SPEC, made
 
 
 class Pipe:
-    """Takes as many bodies as it is told to."""
+    """An outlet that accepts a given number of frames."""
 
     def __init__(self, room: int) -> None:
         self.room = room

@@ -1,4 +1,4 @@
-"""With TLS, a node is whom its certificate names, and files are read anew without a restart."""
+"""With TLS, a node's certificate determines its identity, and the files are reloaded without a restart."""
 
 from __future__ import annotations
 

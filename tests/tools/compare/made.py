@@ -42,7 +42,9 @@ def answered(scenario: Scenario, answer: Answer) -> ScenarioResult:
 def tolerance(
     protocol: Protocol, nodes: int, survives: int, apart: int = 0, beyond: Answer = Answer.DOES_NOT
 ) -> Tolerance:
-    """So many crashes are survived, and of more the answer is `beyond`; of the partitions the first `apart` are."""
+    """Build a result that tolerates a given number of crashes and the first `apart` partitions. More crashes give
+    `beyond`.
+    """
     sizes = sizes_of(protocol, nodes)
     split = [one for one in iter_partition_scenarios(protocol, sizes) if len(one.sides) > 1]
     return Tolerance(
@@ -55,8 +57,7 @@ def tolerance(
 
 
 def of_size(protocol: Protocol, nodes: int, survived: Tolerance, **scale: float) -> SizeResult:
-    """A size whose figures are so many times those of the others (1, if it is not said): `writes`, `elections`,
-    `messages`."""
+    """Build the result for a size. `writes`, `elections` and `messages` scale its figures, and are 1 by default."""
     row = protocol.checks[0].rows[0]
     slow, late, many = (scale.get(name, 1.0) for name in ("writes", "elections", "messages"))
     return SizeResult(

@@ -35,7 +35,7 @@ def test_commentary_says_five_nodes_tolerate_more_crashes() -> None:
 
 
 def test_commentary_is_derived_from_results() -> None:
-    """With other answers of the engine, four nodes are the better choice, and it is said."""
+    """If the engine's answers make four nodes the better choice, the commentary says so."""
     good = replace(of_size(RAFT, 4, tolerance(RAFT, 4, 2)), quorum=THREE.quorum)
     (said,) = build_commentary(comparison(THREE, good))
     assert said == "4 nodes tolerate 2 crashes, while 3 nodes tolerate 1. No additional cost was measured"

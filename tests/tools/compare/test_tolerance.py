@@ -1,4 +1,4 @@
-"""What the answers of an engine come to, and availability held against the binomial formula."""
+"""Fault tolerance is derived from the engine's answers, and availability matches the binomial formula."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How long writes take, held against order statistics."""
+"""The simulated write latency matches order statistics."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is said of who was at work, and what is left open."""
+"""The conclusions about which copy was active, and the cases that stay undecided."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Work that is told by HTTP calls."""
+"""Work that the tested program reports through HTTP calls."""
 
 from __future__ import annotations
 

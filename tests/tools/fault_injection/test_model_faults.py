@@ -27,7 +27,7 @@ def speaking(words: bytes) -> ExternalServer:
 
 
 def test_late_reply_extends_overlap_if_lease_counts_from_reply() -> None:
-    """By as much: both are told in twentieths of a lease."""
+    """The overlap grows by the delay. Both are measured in twentieths of a lease."""
     stage = stage_of("etcd_election")
     at_once, late = (simulate_fault(stage, ModelFault.UNANSWERED, lasts) for lasts in (0, 10))
     assert at_once is not None and late is not None

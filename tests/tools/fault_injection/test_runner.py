@@ -1,4 +1,4 @@
-"""What went wrong is made smaller as long as it still does, and is told with the command that plays it again."""
+"""A failing scenario is shrunk, and is reported with the command that reproduces it."""
 
 from __future__ import annotations
 

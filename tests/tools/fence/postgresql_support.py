@@ -29,6 +29,6 @@ class Writer(Psql):
 
 
 def waits(watcher: Psql, number: int) -> None:
-    """Until so many connections wait for others."""
+    """Wait until a given number of connections are blocked by others."""
     while watcher.ask("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") != [str(number)]:
         pass

@@ -1,4 +1,4 @@
-"""The proxy that says the token, before a server that only writes down what it is told."""
+"""The proxy that sets the token, in front of a server that only records what it receives."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def within(work: Callable[[World], Awaitable[None]], needs_tls: bool = False) ->
 
 
 def last(said: bytes) -> dict[str, str]:
-    """The error at the end of what a client is told."""
+    """Return the error at the end of the reply to a client."""
     kind, body = MessageParser().feed(said)[-1]
     assert kind == b"E"
     return parse_error_fields(body)

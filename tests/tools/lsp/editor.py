@@ -109,7 +109,7 @@ class Editor:
         return self.ask(f"textDocument/{method}", {**place, **more})
 
     def problems(self, uri: str, version: int) -> list[Message]:
-        """What is said to be wrong with a version of a document."""
+        """Return the diagnostics for a version of a document."""
         found = self.wait_for(
             "textDocument/publishDiagnostics", lambda params: params["uri"] == uri and params.get("version") == version
         )

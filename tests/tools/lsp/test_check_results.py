@@ -32,7 +32,7 @@ check quick: 1 node
 
 
 def found(text: str) -> list[tuple[str, str]]:
-    """The parts of the text that are marked, each with the first line of what is said."""
+    """Return the marked parts of the text, each with the first line of its diagnostic."""
     protocol, _ = check(Source("/somewhere/else.elect", text))
     verdict = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON)))
     reading = read(text)

@@ -1,4 +1,4 @@
-"""What is said of a name or a word."""
+"""The hover text of names and keywords."""
 
 from __future__ import annotations
 

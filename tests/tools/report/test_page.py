@@ -178,7 +178,7 @@ def test_forged_claim_in_report_data_is_detected(report: Report) -> None:
     wrong = forged(lambda one: msgspec.structs.replace(one, not_claimed=()), report)
     assert any(line.startswith("not_claimed") for line in wrong)
     wrong = forged(lambda one: msgspec.structs.replace(one, tools=("z3 0.0",)), report)
-    assert not wrong  # another version may have found other examples, which is said
+    assert not wrong  # another version may find other examples, which the output mentions
 
 
 def test_report_from_another_build_is_accepted_if_its_claims_agree(report: Report) -> None:

@@ -1,4 +1,4 @@
-"""What is said of a sweep."""
+"""The report on a sweep of timer settings."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ def here(tasks: Sequence[Task[Any]]) -> Iterator[Any]:
 def measured(
     start: float, seconds: float, per_day: float, messages: int = 10, count: int = 400, windows: int = 300
 ) -> Measurement:
-    """A setting whose failovers take about so long, with windows that weigh so many false elections a day."""
+    """Build a setting with a given failover time and a given rate of spurious elections per day."""
     random = Random(f"{start} {seconds}")
     elections = tuple(
         Election(seconds * random.uniform(0.9, 1.1), 1, 0.0, split=False, messages=1) for _ in range(count)

@@ -30,7 +30,7 @@ DEEP = {
     *("bully_paused", "consul_lock_delay", "kazoo_election", "kubernetes_lease_skew", "kubernetes_lease_works_on"),
     *("kubernetes_python", "redis_lock_renewed"),
 }
-"""Those of so many steps that a solver takes minutes."""
+"""The specs whose counterexamples are so long that a solver needs minutes."""
 
 
 def setting_of(protocol: Protocol, network: str | None = None, faults: str | None = None) -> Setting:
@@ -141,7 +141,7 @@ def shortest(model: Model, depth: int, most: int) -> tuple[dict[str, int], int]:
 
 
 def agree(seed: int) -> None:
-    """Every property of a protocol drawn by chance, by itself and all together."""
+    """Compare the results for the properties of a random protocol, one at a time and all together."""
     protocol, _ = check(Source("drawn.elect", text_of(random.Random(seed).randbytes(Tape.LENGTH))))
     setting = setting_of(protocol)
     if take_initial_step(setting.model).state is None:

@@ -1,4 +1,4 @@
-"""Which obligations are said in clauses."""
+"""The obligations that are encoded in conjunctive normal form."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ PROOFS = Path(__file__).parents[1]
 
 
 def test_cnf_encoding_rejects_products() -> None:
-    """They could be said, in so many clauses that a certificate would take minutes."""
+    """Encoding them would take so large a formula that writing a certificate would take minutes."""
     text = (PROOFS / "owned_ballots.elect").read_text(encoding="utf-8")
     asked = questions(check(Source("owned_ballots.elect", text))[0], 3)
     led = [one for (_, goal), one in asked.asked.items() if goal == "led_before" and one.unit is not None]

@@ -77,7 +77,7 @@ def view_of_tables(setting: Setting, tables: Tables) -> View:
 
 
 def tables_of(setting: Setting, state: State) -> Tables:
-    """A state as tables. What is under way on a link is at the positions 0, 1, ..."""
+    """Convert a state to tables. The messages in flight on a link have the positions 0, 1, and so on."""
     tables: dict[str, dict[Place, Term]] = {symbol: {} for symbol in setting.symbols}
     model = setting.model
     for kind, group in zip(setting.protocol.kinds, state.processes, strict=True):
@@ -320,8 +320,11 @@ def free_variables(term: Term) -> frozenset[Term]:
 
 
 class Evaluation:
-    """What terms are where every symbol is known. Quantifiers over numbers range over those that stand in the tables:
-    all else that they speak of is neither under way nor in the history. `sorts` are the members of further sorts."""
+    """Evaluates terms in which every symbol is known.
+
+    Quantifiers over numbers range over those in the tables, because no other number is in flight or in the history.
+    `sorts` has the members of further sorts.
+    """
 
     def __init__(
         self,
@@ -428,8 +431,9 @@ class Evaluation:
         return None if None in values else not deciding
 
     def table(self, view: View, symbol: str) -> dict[Place, Term]:
-        """What a view says of a symbol, at every place. At which numbers something may be under way is read off the
-        view's formula: those that stand in it, or in the tables."""
+        """Tabulate a symbol of a view. The numbers of messages in flight are those in the view's formula or in the
+        tables.
+        """
         sorts = self.setting.symbols[symbol].arguments
         places = tuple(variable(f"place{i}!", sort) for i, sort in enumerate(sorts))
         body = view(symbol, places)
@@ -476,7 +480,7 @@ class Owners(dict[Place, Term]):
 
 
 class Ballots(dict[Place, Term]):
-    """So many times as there are processes, and the place of one among them."""
+    """A multiple of the number of processes, plus the position of one process."""
 
     def __init__(self, everyone: tuple[Term, ...]) -> None:
         super().__init__()
@@ -488,8 +492,11 @@ class Ballots(dict[Place, Term]):
 
 
 def structure(setting: Setting) -> tuple[Mapping[str, tuple[Term, ...]], Tables]:
-    """What formulas for any number of processes speak of besides a state, where there are so many as `setting` has: the
-    quorums and who is in them; of an ordered kind, the order and who is next. The sorts' members and the tables."""
+    """Return the sorts and tables that formulas for any number of processes use besides the state.
+
+    They describe the quorums and their members at the size of `setting`, and for an ordered process type, the order and
+    the successors.
+    """
     sorts: dict[str, tuple[Term, ...]] = {}
     tables: dict[str, dict[Place, Term]] = {}
     for kind in quorum_kinds(setting):

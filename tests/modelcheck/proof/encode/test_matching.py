@@ -1,4 +1,4 @@
-"""Proofs where messages carry sets: what is said of the messages alone that a step and a goal speak of."""
+"""Proofs for messages that carry sets instantiate clauses only for the messages that a step or a goal mentions."""
 
 import pytest
 

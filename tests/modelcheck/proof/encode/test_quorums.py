@@ -1,4 +1,4 @@
-"""What quorums are is earned from their definition, also where it is no matter of how many are in the set."""
+"""The properties of quorums are proved from their definition, even if that does not depend on their size."""
 
 from functools import cache
 from pathlib import Path

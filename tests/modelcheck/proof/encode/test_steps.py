@@ -1,4 +1,4 @@
-"""The formulas of states and steps, on small protocols: what a protocol drawn by chance seldom holds."""
+"""The formulas of states and steps, on small protocols with features that random protocols seldom have."""
 
 import random
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Time in the formulas, held against the reference semantics on small protocols that use all of it."""
+"""The formulas for time, tested against the reference semantics on small protocols that use every timing construct."""
 
 import random
 from dataclasses import replace

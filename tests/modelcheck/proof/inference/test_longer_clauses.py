@@ -65,7 +65,7 @@ def test_lock_on_duplicating_network_is_not_proved() -> None:
 
 @pytest.mark.slow
 def test_suzuki_kasami_is_proved_despite_stale_tokens() -> None:
-    """The old ones lie about for ever."""
+    """Old tokens stay in the network forever."""
     assert proof_of(read("suzuki_kasami")).shown
 
 

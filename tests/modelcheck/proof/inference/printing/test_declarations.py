@@ -49,8 +49,9 @@ def shapes(name: str) -> tuple[Shape, ...]:
 
 
 def found(name: str) -> Iterator[Clause]:
-    """The clauses that a search for a shipped protocol's invariant ended with: each is a line for each literal, or what
-    is said of a quorum."""
+    """Return the clauses that were inferred for a built-in spec. Each has a line per literal, or a statement about a
+    quorum.
+    """
     for paragraph in (HERE / "found" / f"{name}.txt").read_text().strip().split("\n\n"):
         if paragraph.startswith("claim "):
             text = f"{loaded(name).source.text}\ninvariant one: {paragraph.removeprefix('claim ')}\n"
