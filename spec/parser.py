@@ -23,7 +23,13 @@ from lark.exceptions import VisitError
 
 from oneleader.spec.cache import list_oldest, writable_cache
 from oneleader.spec.diagnostics import Diagnostic, SpecError, find_similar_name
-from oneleader.spec.early_limits import MAXIMUM_DEPTH, count_declarations, find_deep_bracket, report_too_deep
+from oneleader.spec.early_limits import (
+    MAXIMUM_DEPTH,
+    count_declarations,
+    find_deep_bracket,
+    find_oversized_declarations,
+    report_too_deep,
+)
 from oneleader.spec.immutable import immutable
 from oneleader.spec.invisible_chars import without_unseen
 from oneleader.spec.layout import GluedError, Layout, LayoutError, MisindentedError
@@ -120,7 +126,7 @@ def parse_items(source: Source) -> ParseResult:
         return ParseResult((), (), (_TOO_LONG,))
     items: list[tuple[ItemText, Item | None]] = []
     text, character_errors = without_unseen(normalize_text(source.text))
-    if too_many := tuple(count_declarations(text)):
+    if too_many := (*count_declarations(text), *find_oversized_declarations(text)):
         return ParseResult((), (), too_many)
     problems = list(character_errors)
     missing_block = False

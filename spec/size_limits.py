@@ -11,6 +11,13 @@ from math import prod
 from typing import get_args
 
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.early_limits import (
+    MAX_INLINED_DEPTH,
+    MAX_NODES,
+    WITH_CALLEES,
+    report_too_deep_when_inlined,
+    report_too_large,
+)
 from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
@@ -31,9 +38,6 @@ from oneleader.spec.settings import MAX_SIZE
 from oneleader.spec.source import Span
 from oneleader.spec.types import count_of
 
-MAX_NODES = 20_000
-"""The maximum number of statements and expressions in one handler or property."""
-MAX_DEPTH = 200
 MAX_LOOP_DEPTH = 12
 MAX_ITERATIONS = 10**9
 """The maximum number of iterations of nested loops over all processes. This many take about a second per state."""
@@ -131,12 +135,10 @@ def _check_input_domain(event: OnInput, span: Span) -> Iterator[Diagnostic]:
 
 
 def _check_extent(size: Extent, span: Span) -> Iterator[Diagnostic]:
-    suffix = "including the definitions and procedures that it uses"
     if size.parts > MAX_NODES:
-        message = f"it has more than {MAX_NODES:,} expressions and statements, {suffix}"
-        yield Diagnostic("E0109", "this declaration is too large to check", span, "too large", message)
-    elif size.levels > MAX_DEPTH:
-        yield Diagnostic("E0109", f"nested more than {MAX_DEPTH} levels deep, {suffix}", span, "too deep")
+        yield report_too_large(span)
+    elif size.levels > MAX_INLINED_DEPTH:
+        yield report_too_deep_when_inlined(span)
     elif size.loops > MAX_LOOP_DEPTH:
-        message = f"more than {MAX_LOOP_DEPTH} nested quantifiers or loops, {suffix}"
+        message = f"more than {MAX_LOOP_DEPTH} nested quantifiers or loops, {WITH_CALLEES}"
         yield Diagnostic("E0109", message, span, "too expensive to evaluate in every state")

@@ -61,6 +61,26 @@ def test_deeply_nested_definitions_are_rejected(order: int) -> None:
     assert all(problem.startswith("E0109") for problem in deep)
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "safety s: " + "not " * 45_000 + "x\n",
+        "safety s: x" + " or x" * 38_000 + "\n",
+        "".join(definitions(7_000, "{0}")) + "safety s: d6999()\n",
+        "action a:\n" + " x := x\n" * 22_000,
+    ],
+    ids=["nots", "chain", "definitions", "statements"],
+)
+def test_huge_declaration_is_rejected_without_parsing(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("oneleader.spec.parser.build_parser", lambda: pytest.fail("the spec was parsed"))
+    (problem,) = problems(text)
+    assert problem.startswith("E0109") and "too long" not in problem
+
+
+def test_operators_in_comments_do_not_count() -> None:
+    assert problems("action a:  # " + "- " * 30_000 + "\n    x := true\n" + CLAIM) == []
+
+
 def test_input_with_too_many_argument_values_is_rejected() -> None:
     assert problems("input go(n: int 1..10000):\n    x := true\n" + CLAIM) == []
     assert problems("input go(n: int 0..9999, b: bool):\n    x := true\n" + CLAIM) == [
