@@ -224,7 +224,7 @@ def _resolve_quorum_kind(tree: syntax.QuorumPart, names: Names) -> str:
     """Return the process type that the `with a quorum` clause of a `recovers` or `stays` refers to."""
     kind = names.resolve_kind(tree.kind) if tree.kind is not None else names.leading or names.sole_kind()
     if kind is None:
-        raise names.report(
+        raise names.report_missing_kind(
             "E0203", "`with a quorum` needs a process type", tree.span, "", "use `with a quorum of PROCESS_TYPE`"
         )
     return kind

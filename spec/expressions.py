@@ -146,7 +146,9 @@ def _check_expression(tree: syntax.Expression, place: Context, names: Names, exp
             return Constant(None, expected, span)
         case syntax.SelfLiteral():
             if place.kind is None:
-                raise names.report("E0212", "`self` is not defined here", span, "`self` has no process type here")
+                raise names.report_missing_kind(
+                    "E0212", "`self` is not defined here", span, "`self` has no process type here"
+                )
             return Self(ProcessType(place.kind), span)
         case syntax.NameOf(word, _):
             return _resolve_name(word, place, names)
@@ -309,7 +311,7 @@ def _resolve_name(word: syntax.Word, place: Context, names: Names) -> Expression
     if place.kind is None:
         owners = [k.name for k in names.kinds.values() if any(v.name == word.text for v in k.variables)]
         if owners:
-            raise names.report(
+            raise names.report_missing_kind(
                 "E0203",
                 f"`{word}` is a process variable, but no process is specified",
                 word.span,
@@ -412,7 +414,7 @@ def _check_call(
             return IsPaused(process_of(arguments[0], place, names), span)
         case _:
             if place.kind is None:
-                raise names.report(
+                raise names.report_missing_kind(
                     "E0203",
                     "no process is specified for this timer",
                     span,
@@ -568,6 +570,8 @@ def _resolve_message(word: syntax.Word, names: Names) -> Message:
 
 def _check_leader_quantifier(tree: syntax.LeadersOver, place: Context, names: Names) -> Expression:
     _require_state_property("past leaders", tree.process.span, place, names)
+    if names.leading is None and names.has_leader:
+        raise AlreadyReportedError()
     if names.leading is None:
         raise names.report("E0316", "`led with` needs a `leader` declaration", tree.process.span, "this spec has none")
     process = bind(tree.process, ProcessType(names.leading), place, names)

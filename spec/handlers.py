@@ -127,7 +127,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
                     "E0214", "timer", item.name, [t.name for k in names.kinds.values() for t in k.timers]
                 )
             if len(owners) > 1:
-                raise names.report(
+                raise names.report_missing_kind(
                     "E0203",
                     "several process types have a timer with this name",
                     item.name.span,

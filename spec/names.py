@@ -52,6 +52,7 @@ RESERVED = (
     "exists",
     "forall",
 )
+MAX_LISTED_LINES = 20
 
 
 class AlreadyReportedError(Exception):
@@ -87,6 +88,10 @@ class Names:
     """Names whose declaration is invalid. Their uses are not reported as further errors."""
     leading: str | None = None
     """The process type of the `leader` clause."""
+    has_leader: bool = False
+    """Whether the spec has a `leader` clause, even one whose process type is unknown."""
+    omissions: dict[str, tuple[Diagnostic, list[int]]] = field(default_factory=dict)
+    """For each kind of omission, its first diagnostic and all its lines. See `report_omission`."""
     pair_token_process: Type | None = None
     """The type of the second part of the fencing token, if the token is a pair."""
     past_tokens: set[Local] = field(default_factory=set)
@@ -104,6 +109,28 @@ class Names:
         """Record a diagnostic, and return an exception that the caller can raise if it cannot continue."""
         self.problems.append(Diagnostic(code, message, span, label, help).replacing(replacement))
         return AlreadyReportedError()
+
+    def report_omission(self, what: str, problem: Diagnostic) -> AlreadyReportedError:
+        """Report that `what` is missing. If it is missing in several places, the first diagnostic lists the others."""
+        first, lines = self.omissions.setdefault(what, (problem, []))
+
+        def summarize() -> Diagnostic:
+            others = sorted(set(lines) - {first.span.line})
+            listed = ", ".join(map(str, others[:MAX_LISTED_LINES])) + ", ..." * (len(others) > MAX_LISTED_LINES)
+            note = f"{what} is also missing on line{'s' * (len(others) > 1)} {listed}" if others else ""
+            return replace(first, help="; ".join(filter(None, (first.help, note))))
+
+        if lines and summarize() in self.problems:
+            self.problems.remove(summarize())
+        lines.append(problem.span.line)
+        self.problems.append(summarize())
+        return AlreadyReportedError()
+
+    def report_missing_kind(
+        self, code: str, message: str, span: Span, label: str = "", help: str = ""
+    ) -> AlreadyReportedError:
+        """Report a declaration whose process type is neither given nor inferred."""
+        return self.report_omission("a process type", Diagnostic(code, message, span, label, help))
 
     def require_timed_spec(self, what: str, span: Span) -> AlreadyReportedError:
         """Report that `what` requires a `timed` spec. The error is recorded at most once per spec."""
@@ -153,7 +180,7 @@ class Names:
         sole = self.sole_kind()
         if sole is None:
             kinds = ", ".join(f"`{kind}`" for kind in self.ordered)
-            raise self.report(
+            raise self.report_missing_kind(
                 "E0203",
                 f"this {what} needs a process type, because the spec has several",
                 span,

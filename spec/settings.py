@@ -11,6 +11,7 @@ from typing import assert_never
 
 from oneleader.spec import syntax
 from oneleader.spec.compound import part_name
+from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.environment import KNOWN_FAULTS, ProcessStep, step_of
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength
 from oneleader.spec.founders import FOUNDERS, kind_of
@@ -245,12 +246,8 @@ def read_row(row: syntax.CheckRow, names: Names) -> Row:
                 bounds.append(bound)
     missing = [kind for kind in names.ordered if kind not in counts]
     if missing:
-        raise names.report(
-            "E0502",
-            f"the number of `{missing[0]}` processes is missing",
-            row.span,
-            f"expected a number, as in `3 {missing[0]}s`",
-        )
+        what, label = f"the number of `{missing[0]}` processes", f"expected a number, as in `3 {missing[0]}s`"
+        raise names.report_omission(what, Diagnostic("E0502", f"{what} is missing", row.span, label))
     sizes = tuple(product(*(counts[kind] for kind in names.ordered)))
     founder_count = None if founders is None else _read_founder_count(founders, counts, names)
     return Row(

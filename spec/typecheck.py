@@ -34,6 +34,7 @@ from oneleader.spec.names import (
     reject_reserved_name,
 )
 from oneleader.spec.parser import parse, read_spec_text
+from oneleader.spec.process_inference import infer_process_types
 from oneleader.spec.protocol import (
     ElapsedTicks,
     IsArmed,
@@ -81,8 +82,12 @@ def check(source: Source) -> tuple[Protocol, tuple[Diagnostic, ...]]:
 
 
 def build_symbol_table(file: syntax.File) -> Names:
-    """Build the symbol table of a file. Errors are recorded in its `problems` instead of being raised."""
+    """Build the symbol table of a file. Errors are recorded in its `problems` instead of being raised.
+
+    The file must be a result of `infer_process_types`.
+    """
     names = Names(file.source, timed=bool(_select_items(file, syntax.TimedItem)))
+    names.has_leader = bool(_select_items(file, syntax.LeaderItem))
     _collect_kinds(file, names)
     _collect_messages(file, names)
     _collect_definitions(file, names)
@@ -103,6 +108,7 @@ def check_file(file: syntax.File) -> tuple[Protocol, tuple[Diagnostic, ...]]:
     Raises:
         SpecError: The spec is invalid. The exception holds all the errors that were found.
     """
+    file = infer_process_types(file)
     names = build_symbol_table(file)
     name, description = _read_header(file, names)
     handlers = tuple(_check_items(file, syntax.HandlerItem, check_handler, names))

@@ -14,6 +14,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.parser import parse
 from oneleader.spec.pretty import lay_out
+from oneleader.spec.process_inference import infer_process_types
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
@@ -40,7 +41,7 @@ def rename_apart(old: Protocol, new: Protocol, taken: frozenset[str], prefix: st
     `talk` says whether messages with the same name are the same message. Raises IncompatibleSpecsError if the specs
     cannot be merged.
     """
-    before, after = parse(old.source).items, parse(new.source).items
+    before, after = (infer_process_types(parse(spec.source)).items for spec in (old, new))
     apart = _rename_conflicts(before, after, prefix, timed=old.timed)
     if not talk:
         known = {message.name for entry in (old, new) for message in entry.messages}

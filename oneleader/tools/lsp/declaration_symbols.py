@@ -13,6 +13,7 @@ from oneleader.spec.fairness import ActionClass, Strength
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.names import AlreadyReportedError, Names
 from oneleader.spec.settings import APART, CALM, NETWORK_WORDS
+from oneleader.spec.source import NOWHERE
 from oneleader.spec.timing import CLOCK_WORDS
 from oneleader.spec.types import ProcessType, SetType
 from oneleader.tools.lsp.expression_symbols import iter_expression_names, record_of
@@ -126,7 +127,8 @@ def _resolve_kind(tree: syntax.Word | None, names: Names) -> str | None:
 
 
 def _kinds(*words: syntax.Word | None) -> Iterator[NameUse]:
-    yield from (mark_reference(word, SymbolKind.KIND) for word in words if word is not None)
+    """Yield the process types that appear in the text. Those that were inferred do not."""
+    yield from (mark_reference(word, SymbolKind.KIND) for word in words if word is not None and word.span != NOWHERE)
 
 
 def _join_words(words: tuple[syntax.Word, ...]) -> syntax.Word:

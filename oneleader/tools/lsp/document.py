@@ -10,7 +10,9 @@ from functools import cached_property, lru_cache
 from oneleader.spec.error_recovery import Draft, recover_draft
 from oneleader.spec.names import Names
 from oneleader.spec.parser import ParseResult, normalize_text, parse_items
+from oneleader.spec.process_inference import infer_process_types
 from oneleader.spec.source import Source, Span
+from oneleader.spec.syntax import File
 from oneleader.spec.tokens import Token, list_code_tokens
 from oneleader.spec.typecheck import build_symbol_table
 from oneleader.tools.lsp.declaration_symbols import iter_declaration_names
@@ -47,8 +49,12 @@ class Analysis:
         return recover_draft(self.source, self.parsed)
 
     @cached_property
+    def inferred(self) -> File:
+        return infer_process_types(self.draft.file)
+
+    @cached_property
     def names(self) -> Names:
-        return build_symbol_table(self.draft.file)
+        return build_symbol_table(self.inferred)
 
     @cached_property
     def tokens(self) -> tuple[Token, ...]:
@@ -56,7 +62,7 @@ class Analysis:
 
     @cached_property
     def spots(self) -> tuple[NameUse, ...]:
-        unsorted = (spot for item in self.draft.file.items for spot in iter_declaration_names(item, self.names))
+        unsorted = (spot for item in self.inferred.items for spot in iter_declaration_names(item, self.names))
         return tuple(sorted(unsorted, key=lambda spot: spot.word.span))
 
     @cached_property
