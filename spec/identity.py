@@ -150,27 +150,43 @@ RELEASED: Final[Mapping[str, tuple[str, ...]]] = {
 
 COMPATIBLE: Final[Mapping[str, str]] = {
     # members
+    "1:f8874fc8dc31573c463b3a19ae0ed7929f6c60e7d185fed227313dc45ae35cb7": (
+        "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
+    ),
+    # members, as in 0.2.0
     "1:dd6e6078a0653eb03c5b12479cc14b1fd6eca0a8dc3fbfd3ccfa132e28f26a9e": (
         "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
+    ),
+    # prevote
+    "1:f4b9b671e0d5ea06100d2e681060088e64759ec9df07f7f1bc6063b425c2fa30": (
+        "1:e8fc0668aefef3066611fe162451fb0fc152f6c8009a71910e0bd92f0fcbb571"
     ),
     # production
     "1:573a629060637305faf92939e14d9a0169ccb71bf3bda4c766cd3ca7dc2ba5ca": (
         "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5"
     ),
     # production_members
+    "1:c102cf9a59747761844b711707b087f1f13d41d902445e096d038bb6b9843e39": (
+        "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
+    ),
+    # production_members, as in 0.2.0
     "1:69e7a4b6273d5ab670f36ee02f653de9e724f5cb5a3a1027ec525c037b591b39": (
         "1:ae907bcd956b3ae760385c2445f4ced5262012b78968eb1548e627ced61a726d"
+    ),
+    # raft
+    "1:a79e12f3fbdb78ed3d3f54adccb7a80fb86355adbd75e0dd5e89dd649a56e871": (
+        "1:e72ae2ecc40dbc767918743c4efcbe1982def1fe8cb68eaf4cf24b70685a65e7"
     ),
     # redis_sentinel
     "1:3f1483e0f8a1fc2a1ebefb63f59988065972db9c9c02c3a7f28f6ab90597787b": (
         "1:e61c145e2aa0b385c5f618dee673dcc19108384ab1be0b7c395bdfdfca23f22c"
     ),
 }
-"""The released identity under which a changed built-in spec still runs, by its current identity.
+"""The released identity under which a changed built-in spec still runs, by the identity of each later version.
 
-`redis_sentinel` has only gained an input. The others differ from their releases only in messages that a sole member
-sends to itself, and their networks may lose messages. Every run of a cluster that mixes both versions is therefore also
-a run of the current spec.
+`redis_sentinel` has only gained an input. The others only send more messages of the existing types: a sole member
+answers itself, and the membership specs report their term to a node that is behind. Their networks may lose messages,
+so every run of a cluster that mixes the versions is also a run of the latest one.
 """
 
 

@@ -12,10 +12,10 @@ CHANGES = {
     "    timer election:": "    durable has_led: bool = false\n    timer election:",
     "        role := leader\n": "        role := leader\n        has_led := true\n",
     "message take_over(": "message behind(term: nat)\nmessage take_over(",
-    "\non yes(": (
-        "\non ask(t, c, v) from asker if t <= term and has_led:\n    send behind(term) to asker\n"
-        "\non behind(t) from ahead if t > term:\n    follow(t)\n"
-        "\non yes("
+    "\non yes(": ("\non behind(t) from peer if t > term:\n    become_follower(t)\n\non yes("),
+    "\non ask(t, c, v) from pre_candidate if t <= term:": (
+        "\non ask(t, c, v) from pre_candidate if t <= term and has_led:\n    send behind(term) to pre_candidate\n"
+        "\non ask(t, c, v) from pre_candidate if t <= term:"
     ),
 }
 """Who has led tells a node that asks for a term that is over."""

@@ -10,11 +10,11 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "production"
-SPEC_SHA256 = "c46fc85faa9ff0460b96a898b64f7d0f18775c79858806128ae665a79aa542c7"
+SPEC_SHA256 = "e821a004c376f5125e0f89e49deee9c9fb864030bf55be21cf3d04736152654d"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:d184dbaf90e4a98177f0c72556ae69168479f885129977fed4246776df53c9c5",
-    "c46fc85faa9ff0460b96a898b64f7d0f18775c79858806128ae665a79aa542c7",
+    "e821a004c376f5125e0f89e49deee9c9fb864030bf55be21cf3d04736152654d",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)
@@ -23,7 +23,7 @@ Role: TypeAlias = Literal["follower", "asking", "candidate", "leader"]
 
 
 class Ask(msgspec.Struct, frozen=True, tag="ask", array_like=True, forbid_unknown_fields=True):
-    """production.elect:27, from a node to a node.
+    """production.elect:31, from a node to a node.
 
     ask(next_term: nat)
     """
@@ -32,7 +32,7 @@ class Ask(msgspec.Struct, frozen=True, tag="ask", array_like=True, forbid_unknow
 
 
 class Yes(msgspec.Struct, frozen=True, tag="yes", array_like=True, forbid_unknown_fields=True):
-    """production.elect:28, from a node to a node.
+    """production.elect:32, from a node to a node.
 
     yes(next_term: nat)
     """
@@ -41,7 +41,7 @@ class Yes(msgspec.Struct, frozen=True, tag="yes", array_like=True, forbid_unknow
 
 
 class RequestVote(msgspec.Struct, frozen=True, tag="request_vote", array_like=True, forbid_unknown_fields=True):
-    """production.elect:29, from a node to a node.
+    """production.elect:33, from a node to a node.
 
     request_vote(term: nat)
     """
@@ -50,7 +50,7 @@ class RequestVote(msgspec.Struct, frozen=True, tag="request_vote", array_like=Tr
 
 
 class Vote(msgspec.Struct, frozen=True, tag="vote", array_like=True, forbid_unknown_fields=True):
-    """production.elect:30, from a node to a node.
+    """production.elect:34, from a node to a node.
 
     vote(term: nat)
     """
@@ -59,7 +59,7 @@ class Vote(msgspec.Struct, frozen=True, tag="vote", array_like=True, forbid_unkn
 
 
 class Heartbeat(msgspec.Struct, frozen=True, tag="heartbeat", array_like=True, forbid_unknown_fields=True):
-    """production.elect:31, from a node to a node.
+    """production.elect:35, from a node to a node.
 
     heartbeat(term: nat)
     """
@@ -68,7 +68,7 @@ class Heartbeat(msgspec.Struct, frozen=True, tag="heartbeat", array_like=True, f
 
 
 class HeartbeatAck(msgspec.Struct, frozen=True, tag="heartbeat_ack", array_like=True, forbid_unknown_fields=True):
-    """production.elect:32, from a node to a node.
+    """production.elect:36, from a node to a node.
 
     heartbeat_ack(term: nat)
     """
@@ -77,7 +77,7 @@ class HeartbeatAck(msgspec.Struct, frozen=True, tag="heartbeat_ack", array_like=
 
 
 class Newer(msgspec.Struct, frozen=True, tag="newer", array_like=True, forbid_unknown_fields=True):
-    """production.elect:33, from a node to a node.
+    """production.elect:37, from a node to a node.
 
     newer(term: nat)
     """
@@ -86,7 +86,7 @@ class Newer(msgspec.Struct, frozen=True, tag="newer", array_like=True, forbid_un
 
 
 class TakeOver(msgspec.Struct, frozen=True, tag="take_over", array_like=True, forbid_unknown_fields=True):
-    """production.elect:34, from a node to a node.
+    """production.elect:38, from a node to a node.
 
     take_over(term: nat)
     """

@@ -87,7 +87,7 @@ class Now(Turn[Message]):
 
 
 def sole_node(now: Now) -> int | None:
-    """production.elect:47
+    """production.elect:51
 
     define sole_node(): if node == {self} then self else none
     """
@@ -99,10 +99,10 @@ def quorum(now: Now, s: frozenset[int]) -> bool:
     return 2 * len(s) > len(now.everyone["node"])
 
 
-def stand(now: Now) -> None:
-    """production.elect:67
+def start_election(now: Now) -> None:
+    """production.elect:71
 
-    procedure stand():
+    procedure start_election():
         term := term + 1
         role := candidate
         voted_for := self
@@ -122,10 +122,10 @@ def stand(now: Now) -> None:
     now.reset("election")
 
 
-def follow(now: Now, t: int) -> None:
-    """production.elect:111
+def become_follower(now: Now, t: int) -> None:
+    """production.elect:115
 
-    procedure follow(t: nat):
+    procedure become_follower(t: nat):
         if t > term:
             term := t
             voted_for := none
@@ -149,7 +149,7 @@ def follow(now: Now, t: int) -> None:
 
 
 def on_start(now: Now) -> bool:
-    """production.elect:39
+    """production.elect:43
 
     on start:
         reset election
@@ -159,7 +159,7 @@ def on_start(now: Now) -> bool:
 
 
 def on_timeout_election_1(now: Now) -> bool:
-    """production.elect:42
+    """production.elect:46
 
     on timeout election if role == leader and quorum(backers):
         backers := {self}
@@ -173,7 +173,7 @@ def on_timeout_election_1(now: Now) -> bool:
 
 
 def on_timeout_election_2(now: Now) -> bool:
-    """production.elect:50
+    """production.elect:54
 
     on timeout election:
         role := asking
@@ -194,52 +194,52 @@ def on_timeout_election_2(now: Now) -> bool:
     return True
 
 
-def on_ask(now: Now, asker: int, t: int) -> bool:
-    """production.elect:59
+def on_ask(now: Now, pre_candidate: int, t: int) -> bool:
+    """production.elect:63
 
-    on ask(t) from asker if t > term and not content and role != leader:
-        send yes(t) to asker
+    on ask(t) from pre_candidate if t > term and not content and role != leader:
+        send yes(t) to pre_candidate
     """
     if not (t > now.term and not now.content and now.role != "leader"):
         return False
-    now.send("node", asker, Yes(next_term=t))
+    now.send("node", pre_candidate, Yes(next_term=t))
     return True
 
 
-def on_yes(now: Now, backer: int, t: int) -> bool:
-    """production.elect:62
+def on_yes(now: Now, voter: int, t: int) -> bool:
+    """production.elect:66
 
-    on yes(t) from backer if role == asking and t == term + 1:
-        backers := backers + {backer}
+    on yes(t) from voter if role == asking and t == term + 1:
+        backers := backers + {voter}
         if quorum(backers):
-            stand()
+            start_election()
     """
     if not (now.role == "asking" and t == now.term + 1):
         return False
-    now.backers = now.backers | frozenset({backer})
+    now.backers = now.backers | frozenset({voter})
     if quorum(now, now.backers):
-        stand(now)
+        start_election(now)
     return True
 
 
 def on_request_vote(now: Now, candidate: int, t: int) -> bool:
-    """production.elect:77
+    """production.elect:81
 
     on request_vote(t) from candidate if t > term or t == term and voted_for in {none, candidate}:
-        follow(t)
+        become_follower(t)
         voted_for := candidate
         send vote(t) to candidate
     """
     if not (t > now.term or t == now.term and now.voted_for in (None, candidate)):
         return False
-    follow(now, t)
+    become_follower(now, t)
     now.voted_for = candidate
     now.send("node", candidate, Vote(term=t))
     return True
 
 
 def on_vote(now: Now, voter: int, t: int) -> bool:
-    """production.elect:82
+    """production.elect:86
 
     on vote(t) from voter if role == candidate and t == term:
         backers := backers + {voter}
@@ -263,7 +263,7 @@ def on_vote(now: Now, voter: int, t: int) -> bool:
 
 
 def on_timeout_heartbeat(now: Now) -> bool:
-    """production.elect:91
+    """production.elect:95
 
     on timeout heartbeat if role == leader:
         broadcast heartbeat(term)
@@ -277,80 +277,80 @@ def on_timeout_heartbeat(now: Now) -> bool:
 
 
 def on_heartbeat_1(now: Now, sender: int, t: int) -> bool:
-    """production.elect:95
+    """production.elect:99
 
     on heartbeat(t) from sender if t >= term:
-        follow(t)
+        become_follower(t)
         content := true
         send heartbeat_ack(term) to sender
     """
     if t < now.term:
         return False
-    follow(now, t)
+    become_follower(now, t)
     now.content = True
     now.send("node", sender, HeartbeatAck(term=now.term))
     return True
 
 
-def on_heartbeat_2(now: Now, behind: int, t: int) -> bool:
-    """production.elect:102
+def on_heartbeat_2(now: Now, stale_leader: int, t: int) -> bool:
+    """production.elect:106
 
-    on heartbeat(t) from behind if t < term:
-        send newer(term) to behind
+    on heartbeat(t) from stale_leader if t < term:
+        send newer(term) to stale_leader
     """
     if t >= now.term:
         return False
-    now.send("node", behind, Newer(term=now.term))
+    now.send("node", stale_leader, Newer(term=now.term))
     return True
 
 
-def on_newer(now: Now, ahead: int, t: int) -> bool:
-    """production.elect:105
+def on_newer(now: Now, peer: int, t: int) -> bool:
+    """production.elect:109
 
-    on newer(t) from ahead if t > term:
-        follow(t)
+    on newer(t) from peer if t > term:
+        become_follower(t)
     """
     if t <= now.term:
         return False
-    follow(now, t)
+    become_follower(now, t)
     return True
 
 
-def on_heartbeat_ack(now: Now, follower_of_mine: int, t: int) -> bool:
-    """production.elect:108
+def on_heartbeat_ack(now: Now, peer: int, t: int) -> bool:
+    """production.elect:112
 
-    on heartbeat_ack(t) from follower_of_mine if role == leader and t == term:
-        backers := backers + {follower_of_mine}
+    on heartbeat_ack(t) from peer if role == leader and t == term:
+        backers := backers + {peer}
     """
     if not (now.role == "leader" and t == now.term):
         return False
-    now.backers = now.backers | frozenset({follower_of_mine})
+    now.backers = now.backers | frozenset({peer})
     return True
 
 
-def on_transfer(now: Now, to: int) -> bool:
-    """production.elect:122
-
-    input transfer(to: node) if role == leader and to in backers - {self}:
-        send take_over(term) to to
-        follow(term)
-    """
-    if not (now.role == "leader" and to in now.backers - frozenset({now.me})):
-        return False
-    now.send("node", to, TakeOver(term=now.term))
-    follow(now, now.term)
-    return True
-
-
-def on_take_over(now: Now, leading: int, t: int) -> bool:
+def on_transfer(now: Now, target: int) -> bool:
     """production.elect:126
 
-    on take_over(t) from leading if t == term and role == follower:
-        stand()
+    input transfer(target: node) if role == leader and target in backers - {self}:
+        send take_over(term) to target
+        become_follower(term)
+    """
+    if not (now.role == "leader" and target in now.backers - frozenset({now.me})):
+        return False
+    now.send("node", target, TakeOver(term=now.term))
+    become_follower(now, now.term)
+    return True
+
+
+def on_take_over(now: Now, old_leader: int, t: int) -> bool:
+    """production.elect:130
+
+    on take_over(t) from old_leader if t == term and role == follower:
+        start_election()
     """
     if not (t == now.term and now.role == "follower"):
         return False
-    stand(now)
+    start_election(now)
     return True
 
 
@@ -416,10 +416,10 @@ def timeout(me: int, everyone: Everyone, state: State, timer: str) -> Step[State
     return now.done()
 
 
-def transfer(me: int, everyone: Everyone, state: State, to: int) -> Step[State, Message] | None:
+def transfer(me: int, everyone: Everyone, state: State, target: int) -> Step[State, Message] | None:
     """Handle an input from the application. Return None if no handler is enabled."""
     now = Now(me, everyone, state)
-    return now.done() if on_transfer(now, to) else None
+    return now.done() if on_transfer(now, target) else None
 
 
 def leader(me: int, everyone: Everyone, state: State) -> int | None:

@@ -11,12 +11,12 @@ from typing import Literal, TypeAlias
 import msgspec
 
 PROTOCOL = "raft"
-SPEC_SHA256 = "f05aa2ca2a7890dbdb5441202b788d6ac061a16468c40a73bd2c4cfc95641a38"
+SPEC_SHA256 = "6ecc5e4ae0e3ead616948c1262271b2585dd58e22ad1bff5c2f0d0e34be23308"
 """The hash of the spec's text."""
 SPEC_NAMES = (
     "1:e72ae2ecc40dbc767918743c4efcbe1982def1fe8cb68eaf4cf24b70685a65e7",
     "5c43c637c7828aa5a252a2b44286c3d9a398f1a4a33b3aae8bb64acb72c830c8",
-    "f05aa2ca2a7890dbdb5441202b788d6ac061a16468c40a73bd2c4cfc95641a38",
+    "6ecc5e4ae0e3ead616948c1262271b2585dd58e22ad1bff5c2f0d0e34be23308",
 )
 """Identifiers of the spec's behavior. A node rejects peers whose spec has none of them."""
 KINDS = ("node",)
@@ -25,7 +25,7 @@ Role: TypeAlias = Literal["follower", "candidate", "leader"]
 
 
 class RequestVote(msgspec.Struct, frozen=True, tag="request_vote", array_like=True, forbid_unknown_fields=True):
-    """raft.elect:14, from a node to a node.
+    """raft.elect:20, from a node to a node.
 
     request_vote(term: nat)
     """
@@ -34,7 +34,7 @@ class RequestVote(msgspec.Struct, frozen=True, tag="request_vote", array_like=Tr
 
 
 class Vote(msgspec.Struct, frozen=True, tag="vote", array_like=True, forbid_unknown_fields=True):
-    """raft.elect:15, from a node to a node.
+    """raft.elect:21, from a node to a node.
 
     vote(term: nat)
     """
@@ -43,7 +43,7 @@ class Vote(msgspec.Struct, frozen=True, tag="vote", array_like=True, forbid_unkn
 
 
 class Heartbeat(msgspec.Struct, frozen=True, tag="heartbeat", array_like=True, forbid_unknown_fields=True):
-    """raft.elect:16, from a node to a node.
+    """raft.elect:22, from a node to a node.
 
     heartbeat(term: nat)
     """
@@ -52,7 +52,7 @@ class Heartbeat(msgspec.Struct, frozen=True, tag="heartbeat", array_like=True, f
 
 
 class HeartbeatAck(msgspec.Struct, frozen=True, tag="heartbeat_ack", array_like=True, forbid_unknown_fields=True):
-    """raft.elect:17, from a node to a node.
+    """raft.elect:23, from a node to a node.
 
     heartbeat_ack(term: nat)
     """

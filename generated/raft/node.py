@@ -82,13 +82,21 @@ class Now(Turn[Message]):
 # Definitions and procedures
 
 
+def sole_node(now: Now) -> int | None:
+    """raft.elect:34
+
+    define sole_node(): if node == {self} then self else none
+    """
+    return now.me if now.everyone["node"] == frozenset({now.me}) else None
+
+
 def quorum(now: Now, s: frozenset[int]) -> bool:
     """Return whether the set is a majority."""
     return 2 * len(s) > len(now.everyone["node"])
 
 
 def catch_up(now: Now, t: int) -> None:
-    """raft.elect:74
+    """raft.elect:84
 
     procedure catch_up(t: nat):
         term := t
@@ -101,7 +109,7 @@ def catch_up(now: Now, t: int) -> None:
 
 
 def step_down(now: Now) -> None:
-    """raft.elect:79
+    """raft.elect:89
 
     procedure step_down():
         role := follower
@@ -119,7 +127,7 @@ def step_down(now: Now) -> None:
 
 
 def on_start(now: Now) -> bool:
-    """raft.elect:24
+    """raft.elect:30
 
     on start:                                 # also runs after a restart
         reset election
@@ -129,13 +137,14 @@ def on_start(now: Now) -> bool:
 
 
 def on_timeout_election_1(now: Now) -> bool:
-    """raft.elect:27
+    """raft.elect:36
 
     on timeout election if role != leader:
         term := term + 1
         role := candidate
         voted_for := self
         votes := {self}
+        send vote(term) to sole_node()
         broadcast request_vote(term)
         reset election
     """
@@ -145,13 +154,14 @@ def on_timeout_election_1(now: Now) -> bool:
     now.role = "candidate"
     now.voted_for = now.me
     now.votes = frozenset({now.me})
+    now.send("node", sole_node(now), Vote(term=now.term))
     now.broadcast("node", now.everyone["node"] - {now.me}, RequestVote(term=now.term))
     now.reset("election")
     return True
 
 
 def on_timeout_election_2(now: Now) -> bool:
-    """raft.elect:36
+    """raft.elect:46
 
     on timeout election if role == leader:
         if quorum(answered):
@@ -171,7 +181,7 @@ def on_timeout_election_2(now: Now) -> bool:
 
 
 def on_timeout_heartbeat(now: Now) -> bool:
-    """raft.elect:43
+    """raft.elect:53
 
     on timeout heartbeat if role == leader:
         broadcast heartbeat(term)
@@ -185,7 +195,7 @@ def on_timeout_heartbeat(now: Now) -> bool:
 
 
 def on_request_vote(now: Now, candidate: int, t: int) -> bool:
-    """raft.elect:47
+    """raft.elect:57
 
     on request_vote(t) from candidate:
         if t > term:
@@ -205,7 +215,7 @@ def on_request_vote(now: Now, candidate: int, t: int) -> bool:
 
 
 def on_vote(now: Now, voter: int, t: int) -> bool:
-    """raft.elect:55
+    """raft.elect:65
 
     on vote(t) from voter if role == candidate and t == term:
         votes := votes + {voter}
@@ -229,7 +239,7 @@ def on_vote(now: Now, voter: int, t: int) -> bool:
 
 
 def on_heartbeat(now: Now, sender: int, t: int) -> bool:
-    """raft.elect:64
+    """raft.elect:74
 
     on heartbeat(t) from sender if t >= term:
         if t > term:
@@ -248,15 +258,15 @@ def on_heartbeat(now: Now, sender: int, t: int) -> bool:
     return True
 
 
-def on_heartbeat_ack(now: Now, follower_of_mine: int, t: int) -> bool:
-    """raft.elect:71
+def on_heartbeat_ack(now: Now, peer: int, t: int) -> bool:
+    """raft.elect:81
 
-    on heartbeat_ack(t) from follower_of_mine if role == leader and t == term:
-        answered := answered + {follower_of_mine}
+    on heartbeat_ack(t) from peer if role == leader and t == term:
+        answered := answered + {peer}
     """
     if not (now.role == "leader" and t == now.term):
         return False
-    now.answered = now.answered | frozenset({follower_of_mine})
+    now.answered = now.answered | frozenset({peer})
     return True
 
 

@@ -301,6 +301,8 @@ def _check_sends(
         if replay.model.network.loss and find_founder_variables(replay.model.protocol):
             reached = {(kind, number) for kind, number, _ in sent}
             wanted = tuple(progress for progress in wanted if tuple(progress.receiver) in reached)
+        if not sent and progress.current.of_earlier_version and replay.model.sizes == (1,):
+            return  # Earlier versions of the built-in elections did not answer themselves in a cluster of one.
         if len(sent) != len(wanted):
             raise StepNotAllowedError(
                 progress.index,

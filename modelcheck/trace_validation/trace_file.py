@@ -16,7 +16,7 @@ import msgspec
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
 from oneleader.spec.founders import assign_founders
-from oneleader.spec.identity import spec_names
+from oneleader.spec.identity import identity, spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
@@ -112,6 +112,8 @@ class Run:
     lines: list[int] = field(default_factory=list)
     of_other: bool = False
     """Whether the process ran the other spec of an upgrade."""
+    of_earlier_version: bool = False
+    """Whether the process may have run an earlier version of a spec in `COMPATIBLE`, which sent fewer messages."""
 
     def line_of(self, at: int) -> int:
         """Return the line number of the step with index `at`."""
@@ -232,7 +234,10 @@ def _parse_history(file: str, text: bytes, specs: Specs) -> tuple[Header, Histor
                     file, number, "this run is from a different process or cluster than the first run in the file"
                 )
             first = first or header
-            runs.append(Run(number, of_other=not _matches_spec(header, *specs[0])))
+            is_other = not _matches_spec(header, *specs[0])
+            protocol, hashes = specs[is_other]
+            is_earlier = header.spec_sha256 != protocol.source.sha256 and identity(protocol) not in hashes
+            runs.append(Run(number, of_other=is_other, of_earlier_version=is_earlier))
             continue
         try:
             step = _LINE.decode(line)

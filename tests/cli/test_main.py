@@ -89,7 +89,7 @@ def test_builtin_specs_are_listed_shown_and_copied(tmp_path: Path) -> None:
 def test_spec_name_prefers_file_over_builtin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("raft").mkdir()  # such as `generate --out raft` makes
-    assert run_cli("show", "raft").stdout.startswith("protocol raft\n")
+    assert "\nprotocol raft\n" in run_cli("show", "raft").stdout
     Path("raft").rmdir()
     Path("raft").write_text("protocol mine\n", encoding="utf-8")
     assert run_cli("show", "raft").stdout == "protocol mine\n"

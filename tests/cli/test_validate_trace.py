@@ -19,7 +19,7 @@ from oneleader.runtime.replica import Took
 from oneleader.runtime.simulation.cluster import cluster_of
 from oneleader.runtime.step_down import resign
 from oneleader.runtime.trace import record_trace
-from oneleader.spec.identity import identity
+from oneleader.spec.identity import spec_names
 from tests.modelcheck.trace_validation.runs import RAFT, Files, changed, simulated
 from tests.paths import ROOT
 from tests.support.commands import Result, run_cli
@@ -109,7 +109,9 @@ def with_more(said: Any, place: tuple[str | int, ...]) -> Any:
     [
         (lambda text: text.replace(b'"protocol":"raft"', b'"protocol":"ring"'), ":1: this is a trace of ring"),
         (
-            lambda text: text.replace(RAFT.source.sha256.encode(), b"0" * 64).replace(identity(RAFT).encode(), b"1:0"),
+            lambda text: text.replace(RAFT.source.sha256.encode(), b"0" * 64).replace(
+                spec_names(RAFT)[0].encode(), b"1:0"
+            ),
             ":1: the node ran a spec that is not equivalent",
         ),
         (

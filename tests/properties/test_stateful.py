@@ -258,7 +258,7 @@ MISTAKES = {
         'Heartbeat(term=now.term))\n    now.reset("heartbeat")',
         "Heartbeat(term=now.term))",
     ),
-    "raft: too few answers": ("raft", "now.answered = now.answered | frozenset({follower_of_mine})", "pass"),
+    "raft: too few answers": ("raft", "now.answered = now.answered | frozenset({peer})", "pass"),
     "raft: a vote outlives a term": ("raft", "now.term = t\n    now.voted_for = None", "now.term = t"),
     "raft: the vote is not kept": ("raft", "voted_for=state.voted_for,\n    )", ")"),
     "raft: another leads": (

@@ -1,6 +1,7 @@
 """A cluster that has a single member."""
 
 import asyncio
+import re
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,8 @@ from oneleader.spec.typecheck import check, load
 from tests.runtime.node_support import SECONDS
 from tests.support.ports import free_ports
 
+TERM_REPORT = re.compile(r"^(action tell_term|on ask.* if t <= term):\n(    .*\n)+", re.MULTILINE)
+
 
 def configure(process, directory: Path, ports, number=1, **more):
     members = {f"node{index}": f"127.0.0.1:{port}" for index, port in enumerate(ports, 1)}
@@ -41,11 +44,12 @@ def load_without_own_messages(name: str):
     return check(Source(name, "".join(line for line in lines if " to sole_" not in line)))[0]
 
 
-def test_sole_member_leads_and_keeps_raising_its_token(tmp_path):
-    settings = configure(PROCESS, tmp_path, free_ports(1))
+@pytest.mark.parametrize("process", [PROCESS, RAFT], ids=lambda process: process.protocol)
+def test_sole_member_leads_and_keeps_raising_its_token(process, tmp_path):
+    settings = configure(process, tmp_path, free_ports(1))
 
     async def lead() -> int:
-        async with open_node(settings, PROCESS) as node:
+        async with open_node(settings, process) as node:
             token, until = await wait_for_token(node), node.replica.leads_until()
             async with asyncio.timeout(SECONDS):
                 while node.replica.leads_until() <= until:  # The confirmation is renewed.
@@ -74,15 +78,36 @@ def test_sole_founder_leads_and_adds_a_member(tmp_path):
 
 
 def test_sole_member_is_warned_if_its_protocol_needs_peers(tmp_path):
-    (warning,) = configure(RAFT, tmp_path, [7101]).warnings
+    spec = load_without_own_messages("raft")
+    with load_modules(spec, {module.name: module.text for module in generate_package(spec)}) as modules:
+        (warning,) = configure(modules["node"].PROCESS, tmp_path, [7101]).warnings
     assert "cluster of one" in warning
 
 
 @pytest.mark.slow_except("production")
-@pytest.mark.parametrize("name", ["members", "production", "production_members"])
-def test_spec_differs_from_its_release_only_in_messages_to_itself(name):
+@pytest.mark.parametrize("name", ["members", "prevote", "production", "production_members", "raft"])
+def test_spec_differs_from_its_release_only_in_additional_messages(name):
     current = identity(load(list_builtin_specs()[name])[0])
-    assert COMPATIBLE[current] == identity(load_without_own_messages(name))
+    text = TERM_REPORT.sub("", load_without_own_messages(name).source.text)
+    assert COMPATIBLE[current] == identity(check(Source(name, text))[0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["prevote", "raft"])
+def test_sole_member_of_textbook_election_leads(name, tmp_path):
+    spec, _ = load(list_builtin_specs()[name])
+    with load_modules(spec, {module.name: module.text for module in generate_package(spec)}) as modules:
+        assert not any(
+            "cluster of one" in text for text in configure(modules["node"].PROCESS, tmp_path, [7101]).warnings
+        )
+
+
+@pytest.mark.slow
+def test_raft_holds_with_one_node():
+    protocol, _ = load(list_builtin_specs()["raft"])
+    options = Options(choice=Choice(EngineKind.PYTHON))
+    (exploration,) = run_check(protocol, check_from("1 node, term <= 2", protocol, "test"), options).explorations
+    assert exploration.answer is Answer.HOLDS
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from oneleader.spec.format import format_source
-from oneleader.spec.identity import RELEASED, identity, spec_names
+from oneleader.spec.identity import COMPATIBLE, RELEASED, identity, spec_names
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
 from tests.golden import assert_golden
@@ -127,7 +127,7 @@ def test_identity_ignores_layout_and_comments(path: Path) -> None:
 def test_spec_names_include_released_versions() -> None:
     again = check(Source("raft.elect", f"{RAFT}# One more line.\n"))[0]
     first, *released, own = spec_names(again)
-    assert (first, own) == (identity_of(RAFT), again.source.sha256)
+    assert (first, own) == (COMPATIBLE[identity_of(RAFT)], again.source.sha256)
     assert tuple(released) == RELEASED[first]  # before its own: older nodes take the first that they are told
     assert len(spec_names(check(Source("raft.elect", changed(RAFT, "durable voted_for", "voted_for")))[0])) == 2
 

@@ -27,11 +27,11 @@ from tests.support.rumur import run_rumur
 PROTOCOLS = ROOT / "spec" / "protocols"
 QUICK_ONLY = {
     *("bully_timed", "client_go", "consul_lock", "curator_latch", "curator_selector", "etcd_election", "members"),
-    *("patroni", "production", "production_members", "redis_lock", "shedlock", "viewstamped", "zookeeper_election"),
+    *("patroni", "production", "redis_lock", "shedlock", "viewstamped", "zookeeper_election"),
     "priority",
 }
 """Those with no larger check."""
-RECOVERY_IS_PROVED = {"paxos", "prevote"}
+RECOVERY_IS_PROVED = {"paxos", "prevote", "production_members"}
 """The specs whose full check needs a recovery proof, as the command line uses, to finish in reasonable time."""
 WITHOUT_TOKENS = {"bully_timed": "one_coordinator", "redlock": "one_works"}
 """Elections after which nobody has a number to lead with, and the property that says that one leads."""
@@ -163,7 +163,7 @@ def test_rumur_counts_the_same_states(name: str, row: str) -> None:
 def test_prevote_without_newer_term_reply_blocks_election() -> None:
     """As Raft's PreVote was published, nobody tells it: the others neither follow it nor can be elected."""
     text = (PROTOCOLS / "prevote.elect").read_text(encoding="utf-8")
-    deaf = text.replace("    send newer(term) to behind\n", "    pass\n")
+    deaf = text.replace("    send newer(term) to stale_leader\n", "    pass\n")
     assert deaf != text
     protocol, _ = check(Source("deaf.elect", deaf))
     row = check_from("3 nodes, term <= 2", protocol, "test")

@@ -138,9 +138,9 @@ def test_handler_docstrings_quote_their_spec_lines() -> None:
     text = texts_of(protocol_at(ROOT / "spec/protocols/raft.elect"))["node.py"]
     quoted = [ast.get_docstring(one) or "" for one in ast.parse(text).body if isinstance(one, ast.FunctionDef)]
     handlers = [lines.split("\n")[2:] for lines in quoted if lines.startswith("raft.elect:")]
-    assert len(handlers) == 10
+    assert len(handlers) == 11
     for first, *others in handlers:
-        assert re.match(r"(on|procedure) ", first)
+        assert re.match(r"(on|procedure|define) ", first)
         assert all(line.startswith("    ") for line in others)
 
 

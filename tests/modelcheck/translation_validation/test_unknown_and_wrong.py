@@ -17,7 +17,7 @@ VOTES = "    now.votes = now.votes | frozenset({voter})\n"
 DONE = "    _ = on_start(now)\n    return now.done()\n"
 STATE = "class State(msgspec.Struct, frozen=True):\n"
 INIT = "        super().__init__(me, state.armed)\n"
-LAST = "    now.answered = now.answered | frozenset({follower_of_mine})\n    return True\n"
+LAST = "    now.answered = now.answered | frozenset({peer})\n    return True\n"
 QUORUM = 'return 2 * len(s) > len(now.everyone["node"])'
 CASE = "        case _:\n            raise TypeError(f"
 RESTARTED = "    return State(\n        term=state.term,"
