@@ -45,6 +45,12 @@ class RefinesFile(Part):
         list[str], with_description("A description of a step that the abstract spec cannot match; otherwise empty.")
     ]
     not_decided: NotDecided
+    recovery: Annotated[
+        dict[str, list[Positive]],
+        with_description(
+            "With `--recovery`, the sizes for which each `recovers` property is proved, if those in `follow` hold."
+        ),
+    ]
 
 
 def refinement_to_json(refinement: Refinement) -> dict[str, Any]:
@@ -63,5 +69,6 @@ def refinement_to_json(refinement: Refinement) -> dict[str, Any]:
             left=left,
             step=[] if stray is None else list(describe_unmatched_step(stray)),
             not_decided=refinement.not_decided,
+            recovery={claim.name: list(claim.sizes) for claim in refinement.recovery},
         )
     )

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import assert_never
 
+from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER
 from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
 from oneleader.modelcheck.refinement.reference import UnmatchedStep, embed_process
 from oneleader.modelcheck.refinement.verdict import MAX_SEARCH_STATES, Refinement
@@ -77,6 +78,13 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
     for why in dict.fromkeys(left.values()):
         names = format_property_list(pair.core, (name for name in left if left[name] == why))
         yield f"not inherited: {names} ({why})"
+    for claim in refinement.recovery:
+        yield (
+            f"recovery proved for {_format_sizes(pair, claim.sizes)}, if the inherited properties hold: "
+            f"{describe_property(pair.full, claim.name)}"
+        )
+    if refinement.recovery:
+        yield f"  {DISCLAIMER}"
     if refinement.not_decided:
         yield f"not checked in {full}: {format_property_list(pair.full, refinement.not_decided)}"
 

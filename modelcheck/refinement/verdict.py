@@ -16,6 +16,14 @@ MAX_SEARCH_STATES = 3000
 
 
 @dataclass(frozen=True)
+class Recovery:
+    """A `recovers` property and the sizes for which it is proved, provided that the abstract spec's properties are."""
+
+    name: str
+    sizes: tuple[int, ...]
+
+
+@dataclass(frozen=True)
 class Refinement:
     """The results for each size, up to the first at which refinement is not proved.
 
@@ -25,6 +33,7 @@ class Refinement:
     pair: Pair
     sizes: tuple[SizeResult, ...]
     is_reached: bool = False
+    recovery: tuple[Recovery, ...] = ()
 
     @property
     def proved(self) -> tuple[int, ...]:
@@ -38,6 +47,7 @@ class Refinement:
             # A declared property can have the same name in both specs and still say something else.
             inherited = set(find_inherited_properties(self.pair)[0]) & set(STANDARD_TEXTS)
             proved = inherited | {name for size in self.sizes for name in size.invariants}
+            proved |= {claim.name for claim in self.recovery if claim.sizes == self.proved}
         return [name for name in property_names(self.pair.full) if name not in proved]
 
     @property

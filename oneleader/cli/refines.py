@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
+from dataclasses import replace
 
 from click.exceptions import Exit
 
@@ -15,6 +16,7 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.refinement.as_json import refinement_to_json
 from oneleader.modelcheck.refinement.as_text import report
 from oneleader.modelcheck.refinement.pair import RefinementMappingError, build_refinement_mapping
+from oneleader.modelcheck.refinement.recovery import prove_recovery
 from oneleader.modelcheck.refinement.verdict import check_refinement
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.protocol import Protocol
@@ -42,6 +44,8 @@ def _check_refinement(full: Protocol, core: Protocol, sizes: list[int], request:
     try:
         with progress_line(request.progress) as show_progress:
             result = check_refinement(build_refinement_mapping(full, core), sizes, request.seconds, show_progress)
+            if request.recovery and result.answer is Answer.HOLDS:
+                result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, show_progress))
     except RefinementMappingError as error:
         fail(f"{full.name} cannot be mapped to {core.name}: " + "\n  and ".join(error.reasons))
     except UnprovableError as error:

@@ -16,11 +16,14 @@ from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.recovery.goals import is_provable
 from oneleader.modelcheck.proof.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
-from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
+from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Read, Self
 from oneleader.spec.types import NatType, ProcessType
+
+OWN_QUORUM_SECONDS = 30.0
+"""The query limit with per-process quorums. The queries are harder, and the search that they replace is far larger."""
 
 
 def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = False) -> bool:
@@ -28,7 +31,7 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
 
     With `assumes_bounds`, only states in which the variables are within the model's bounds need to recover.
     """
-    if find_unsupported(model.protocol, model.network):
+    if find_unschedulable(model.protocol, model.network):
         return False
     # The property was selected for this model, so the model's faults are those under which it is stated.
     properties = tuple(replace(other, without=frozenset()) for other in model.protocol.properties)
@@ -39,7 +42,7 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
-        return is_provable(setting, invariant, claim.name, QUERY_SECONDS)
+        return is_provable(setting, invariant, claim.name, OWN_QUORUM_SECONDS if claim.quorum_is_own else QUERY_SECONDS)
 
     try:
         known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))

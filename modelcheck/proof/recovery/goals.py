@@ -63,7 +63,9 @@ def _prove_fixed_size(
         strategy = synthesize(obligation, hints, seconds)
         if strategy is None:
             return None
-        if minimizes and strategy.schedules != tuple(hints):  # The hints come from a strategy that was minimized.
+        # With per-process quorums the groups grow, and each needless schedule slows down the query for the next one.
+        has_own_quorums = obligation.claim is not None and obligation.claim.quorum_is_own
+        if (minimizes or has_own_quorums) and strategy.schedules != tuple(hints):  # Hints are already minimized.
             strategy = minimize(obligation, strategy, seconds)
         strategies.append(strategy)
         hints = strategy.schedules

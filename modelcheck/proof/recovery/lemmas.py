@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.liveness.reference_recovers import holds
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
-from oneleader.modelcheck.proof.encode.logic import subterms
+from oneleader.modelcheck.proof.encode.logic import conjunction, disjunction, subterms
 from oneleader.modelcheck.proof.encode.obligations import (
     Goal,
     Invariant,
@@ -22,10 +22,12 @@ from oneleader.modelcheck.proof.encode.obligations import (
     render_obligation,
 )
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.encode.values import make_founders_set
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.founders import find_founder_variables, kind_of
 from oneleader.spec.protocol import Property, Read, Self
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -52,6 +54,17 @@ def derive_lemmas(setting: Setting, invariant: Invariant, *, about_tokens: bool)
         lemmas = _run_houdini(pool, setting, invariant, lemmas)
         names = {lemma.name for lemma in _drop_implied(pool, setting, usable, lemmas, keeps_earlier=True)}
     return tuple(lemma for lemma in candidates if lemma.name in names)
+
+
+def select_inductive(setting: Setting, invariant: Invariant, candidates: Sequence[Claim]) -> list[Claim]:
+    """Return the candidates that are inductive together, relative to an invariant that is known to hold.
+
+    Unlike a safety proof, this assumes that there is at least one founder, as every check and configuration requires.
+    """
+    kinds = dict.fromkeys(map(kind_of, find_founder_variables(setting.protocol)))
+    founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
+    with open_z3_pool(1) as pool:
+        return _run_houdini(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 
 
 def to_claim(setting: Setting, lemma: Property) -> Claim:
@@ -125,14 +138,17 @@ def _drop_implied(
     return remaining
 
 
-def _run_houdini(pool: Executor, setting: Setting, invariant: Invariant, lemmas: list[Claim]) -> list[Claim]:
+def _run_houdini(
+    pool: Executor, setting: Setting, invariant: Invariant, lemmas: list[Claim], initially: tuple[Goal, ...] = ()
+) -> list[Claim]:
     """Return the largest subset of the lemmas that is inductive relative to the invariant."""
     texts: dict[object, str] = {}
     while lemmas:
         names = {lemma.name for lemma in lemmas}
         extended = replace(invariant, clauses=(*invariant.clauses, *lemmas))
         for obligation in build_obligations(setting, extended):
-            names -= _find_unproved(pool, setting, obligation, names, texts)
+            hypotheses = (*obligation.hypotheses, *(initially if obligation.name == "initial" else ()))
+            names -= _find_unproved(pool, setting, replace(obligation, hypotheses=hypotheses), names, texts)
         if len(names) == len(lemmas):
             break
         lemmas = [lemma for lemma in lemmas if lemma.name in names]

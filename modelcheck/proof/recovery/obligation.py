@@ -8,7 +8,7 @@ from itertools import combinations
 from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
-from oneleader.modelcheck.proof.encode.expressions import encode_is_quorum, encode_leadership
+from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_is_quorum, encode_leadership
 from oneleader.modelcheck.proof.encode.logic import (
     BOOL,
     NUMBER,
@@ -38,12 +38,13 @@ from oneleader.modelcheck.proof.recovery.schedule import (
     ELECTION_GOALS,
     Schedule,
     Strategy,
-    find_unsupported,
+    find_unschedulable,
     list_events,
     list_recovers,
 )
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import (
     Apply,
     Comprehension,
@@ -72,8 +73,10 @@ def find_claim(setting: Setting, goal: str) -> Property | None:
         UnprovableError: The spec has no such goal, or recovery proofs do not support the spec.
     """
     protocol = setting.protocol
-    if feature := find_unsupported(protocol, setting.network):
+    if feature := find_unschedulable(protocol, setting.network):
         raise UnprovableError(feature)
+    if find_local_quorum(protocol) is not None and (setting.crashes or setting.sizes[0] is None):
+        raise UnprovableError("membership changes with permanent crashes, or for any number of nodes")
     if goal in ELECTION_GOALS and protocol.leader is not None and any(quorum_definitions(setting.model)):
         return None
     for claim in list_recovers(protocol):
@@ -98,6 +101,8 @@ def list_sides(setting: Setting, goal: str) -> list[Side]:
         sides = [tuple(range(size))]
     elif claim is not None and claim.one_is_enough:
         sides = list(combinations(range(size), 1))
+    elif claim is not None and claim.quorum_is_own:  # Which groups are quorums depends on the state.
+        sides = [side for count in range(1, size + 1) for side in combinations(range(size), count)]
     else:
         sides = [tuple(sorted(quorum)) for quorum in minimal_quorums(setting, kind.name)]
     if not sides or not all(sides):
@@ -190,9 +195,20 @@ class RecoveryObligation:
             yield from _encode_clauses(setting, claim, last_leader)
         if setting.crashes:
             yield self.rounds.all_survivors(lambda p: before(f"{self._kind.name}/up", (p,)))
+        # If no group is a quorum, the whole cluster must recover, so nothing is assumed about that side.
+        if self.claim is not None and self.claim.quorum_is_own and len(self.side or ()) < len(self._processes):
+            yield self._encode_own_quorums(setting)
         if setting.protocol.leader is not None:
             yield disjunction((equal(GREATEST_TOKEN, number(-1)), before("led", (last_leader, GREATEST_TOKEN))))
             yield negation(self._has_leader(self.rounds.start, is_new=True))
+
+    def _encode_own_quorums(self, setting: Setting) -> Term:
+        """Return the condition that every survivor regards the survivors as a quorum."""
+        quorum = find_local_quorum(setting.protocol)
+        assert quorum is not None
+        argument = {quorum.parameters[0].identity: Members(self._kind.name, self._survives)}
+        before = base_view(setting)
+        return self.rounds.all_survivors(lambda p: encode_condition(quorum.body, Scope(setting, before, p, argument)))
 
     def _has_leader(self, view: View, *, is_new: bool) -> Term:
         return self.rounds.some_survivor(lambda p: self._leads(view, p, is_new=is_new))

@@ -84,7 +84,13 @@ def list_events(protocol: Protocol) -> tuple[Event, ...]:
 
 
 def find_unsupported(protocol: Protocol, network: Network) -> str:
-    """Return the feature of a spec that rules out a recovery proof, or an empty string."""
+    """Return the feature of a spec that rules out a recovery proof in `prove`, or an empty string."""
+    has_members = find_local_quorum(protocol) is not None or find_founder_variables(protocol)
+    return find_unschedulable(protocol, network) or ("membership changes" if has_members else "")
+
+
+def find_unschedulable(protocol: Protocol, network: Network) -> str:
+    """Return the feature of a spec that schedules cannot express, or an empty string."""
     if len(protocol.kinds) != 1:
         return "several process types"
     if protocol.kinds[0].name in RESERVED_PREFIXES:
@@ -93,8 +99,6 @@ def find_unsupported(protocol: Protocol, network: Network) -> str:
         return "time"
     if not network.reordering:
         return "a network that preserves message order"
-    if find_local_quorum(protocol) is not None or find_founder_variables(protocol):
-        return "membership changes"
     return ""
 
 

@@ -143,6 +143,9 @@ class RefinesOptions:
     sizes: Annotated[
         str, Option("Prove refinement for these numbers of processes of each type, from 1 to 15.", metavar="SIZES")
     ] = "3,4,5"
+    recovery: Annotated[bool, Option("Also try to prove the spec's `recovers` properties. This can take minutes.")] = (
+        False
+    )
     seconds: Annotated[float, Option("Limit the time of each solver query.", ("--time",), metavar="SECONDS")] = 60.0
     resume: Resume = None
     as_json: Annotated[bool, json_option("refines")] = False

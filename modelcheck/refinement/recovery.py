@@ -1,0 +1,96 @@
+"""Prove the `recovers` properties of a refining spec, which it cannot inherit, from the invariants that it can.
+
+The recovery prover may assume two kinds of invariant. Some are stated identically in the abstract spec, and so are
+inherited. The others are proved here to be inductive relative to those.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from oneleader.modelcheck.proof.encode.claims import Claim
+from oneleader.modelcheck.proof.encode.obligations import build_invariant
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.recovery.goals import prove_goal
+from oneleader.modelcheck.proof.recovery.lemmas import select_inductive
+from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable, list_recovers
+from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
+from oneleader.modelcheck.refinement.verdict import Recovery
+from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.lint import walk_nodes
+from oneleader.spec.protocol import IN_EVERY_STATE, Apply, IsArmed, IsUp, Protocol, Read, Self
+from oneleader.spec.show import show
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+
+TEMPLATE = "production_members"
+"""The built-in spec whose stored clauses are tried for every spec in which they are well-typed."""
+
+
+def prove_recovery(
+    pair: Pair, sizes: Sequence[int], seconds: float, notify: Callable[[str], None]
+) -> tuple[Recovery, ...]:
+    """Return the `recovers` properties that are proved for any of the sizes, at which refinement must be proved."""
+    goals = [claim.name for claim in list_recovers(pair.full)]
+    if not goals or find_unschedulable(pair.full, pair.full.network):
+        return ()
+    protocol, inherited = _add_stored_clauses(pair.full), _list_shared_invariants(pair)
+    instances: dict[int | None, tuple[Setting, Sequence[Claim]]] = {}
+
+    def instantiate(size: int | None) -> tuple[Setting, Sequence[Claim]]:
+        if size not in instances:
+            notify(f"proving that {size} nodes can recover")
+            instances[size] = _build_invariant(make_untimed_setting(protocol, size), inherited)
+        return instances[size]
+
+    results = []
+    for goal in goals:
+        proved = tuple(proof.size for proof in prove_goal(instantiate, goal, sizes, seconds) if proof.size is not None)
+        if proved:
+            results.append(Recovery(goal, proved))
+    return tuple(results)
+
+
+def _build_invariant(setting: Setting, inherited: list[str]) -> tuple[Setting, Sequence[Claim]]:
+    """Return the inherited invariants, and those of the others that are inductive."""
+    quantified = replace(setting, quantified=True)
+    others = [claim.name for claim in setting.protocol.properties if claim.name not in inherited]
+    candidates = build_invariant(quantified, others).clauses
+    inductive = select_inductive(quantified, build_invariant(quantified, inherited), candidates)
+    return setting, build_invariant(setting, [*inherited, *(claim.name for claim in inductive)]).claims
+
+
+def _add_stored_clauses(protocol: Protocol) -> Protocol:
+    clauses = list_builtin_specs()[TEMPLATE].with_suffix(".invariant").read_text(encoding="utf-8")
+    with suppress(SpecError):
+        return check(Source(protocol.source.name, f"{protocol.source.text}\n\n{clauses}"))[0]
+    return protocol
+
+
+def _list_shared_invariants(pair: Pair) -> list[str]:
+    """Return the spec's invariants that have the same text and meaning as an inherited one."""
+    inherited = find_inherited_properties(pair)[0]
+    texts = {
+        show(claim.expression)
+        for claim in pair.core.properties
+        if claim.name in inherited and claim.kind in IN_EVERY_STATE
+    }
+    unmapped = {
+        name
+        for (_, name), value in pair.seen.items()
+        if isinstance(value, Read) and isinstance(value.process, Self) and value.variable == name
+    }
+    return [
+        claim.name
+        for claim in pair.full.properties
+        if claim.kind in IN_EVERY_STATE
+        and show(claim.expression) in texts
+        and not any(
+            isinstance(part, Apply | IsArmed | IsUp) or (isinstance(part, Read) and part.variable not in unmapped)
+            for part in walk_nodes(claim.expression)
+        )
+    ]

@@ -1,0 +1,80 @@
+"""Recovery of `production_members`, and of versions of it that have a dead end."""
+
+import pytest
+
+from oneleader.codegen.python.in_memory import load_modules
+from oneleader.codegen.python.package import generate_package
+from oneleader.modelcheck.refinement.pair import build_refinement_mapping
+from oneleader.modelcheck.refinement.recovery import prove_recovery
+from oneleader.modelcheck.refinement.verdict import Recovery
+from oneleader.runtime.steps import Send
+from oneleader.spec.builtin import list_builtin_specs
+from tests.modelcheck.upgrades.specs import protocol
+
+FULL, CORE = (list_builtin_specs()[name].read_text(encoding="utf-8") for name in ("production_members", "members"))
+SILENT = FULL.replace("    send newer(term) to pre_candidate\n", "    pass\n")
+
+
+def prove(full, sizes, core=CORE):
+    return prove_recovery(build_refinement_mapping(protocol(full), protocol(core)), sizes, 600, lambda _: None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [3, *(pytest.param(size, marks=pytest.mark.exhaustive) for size in (4, 5))])
+def test_every_quorum_can_elect(size):
+    assert prove(FULL, [size]) == (Recovery("a_leader_is_followed", (size,)),)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("full", "core"),
+    [
+        (SILENT, CORE),
+        (FULL.replace("(if quorum(backers) then node else members)", "node"), CORE),
+        (FULL, CORE.replace("implies n.members == k.members", "implies n.version == k.version")),
+    ],
+    ids=["silent denial", "removed node learns first", "invariant is not inherited"],
+)
+def test_recovery_is_not_proved_without_its_reasons(full, core):
+    assert (full, core) != (FULL, CORE)
+    assert prove(full, [3], core) == ()
+
+
+@pytest.mark.parametrize(("text", "elects"), [(FULL, True), (SILENT, False)], ids=["current", "silent denial"])
+def test_survivors_with_higher_term_and_newer_configuration(text, elects):
+    spec, everyone = protocol(text), dict.fromkeys(("node", "founders"), frozenset(range(3)))
+    with load_modules(spec, {module.name: module.text for module in generate_package(spec)}) as modules:
+        node = modules["node"]
+    states = [node.start(number, everyone, node.initial(everyone)).state for number in range(3)]
+    mail = []
+
+    def apply(number, step):
+        states[number] = step.state
+        mail.extend((number, effect.to, effect.message) for effect in step.effects if isinstance(effect, Send))
+
+    def time_out(number):
+        apply(number, node.timeout(number, everyone, states[number], "election"))
+
+    def deliver(entry):
+        mail.remove(entry)
+        sender, receiver, message = entry
+        apply(receiver, node.receive(receiver, everyone, states[receiver], sender, message))
+
+    def deliver_newest(*links):
+        for link in links:
+            deliver([entry for entry in mail if entry[:2] == link][-1])
+
+    time_out(1)
+    time_out(0)
+    deliver_newest((0, 1), (1, 0), (0, 1), (1, 0), (0, 2))  # The first node wins, and only the third one hears of it.
+    time_out(0)
+    deliver_newest((0, 1), (1, 0), (0, 1))  # It starts another term, and crashes.
+    assert [(state.term, state.config_term) for state in states[1:]] == [(2, 0), (1, 1)]
+    mail.clear()
+    for survivor in (1, 2) * 3:
+        time_out(survivor)
+        while waiting := [entry for entry in mail if 0 not in entry[:2]]:
+            deliver(waiting[0])
+        if any(state.role == "leader" for state in states[1:]):
+            break
+    assert any(state.role == "leader" for state in states[1:]) is elects
