@@ -58,7 +58,7 @@ POSTGRESQL = ("postgresql", "postgres")
 _REDIS = ("redis", "rediss")
 _SET_LOCK = 'set lock = "NAME"'
 _DATABASE = re.compile(r"[0-9]{1,9}")
-_LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{0,5})?")
+_LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{1,5})?")
 _MISPLACED_PASSWORD = re.compile(r"(password|pwd)\s*=", re.IGNORECASE)
 _SECRET_NAME = re.compile(r"pass|pwd|secret|auth|_key$", re.IGNORECASE)
 _UNESCAPED_AT = "invalid URL with an `@` after the host: percent-encode `/`, `?`, `#` and `@` in the user and password"
@@ -134,6 +134,8 @@ def redact(text: str) -> str:
         url = parse_lock_url(text)
     except CoordinationUrlError:
         return text if re.fullmatch(r"(\w+://[\w.-]+(:[0-9]{1,5})?)?(/[\w./-]*)?|\w+", text) else "(invalid URL)"
+    if url.lock is None and "@" in text:  # a password with a slash can look like a port and the name of a lock
+        return f"{url.scheme}://..."
     return text if url.password is None and url.options.keys().isdisjoint(LIBPQ_SECRETS) else url.format()
 
 
@@ -262,7 +264,9 @@ def _parse_options(parts: SplitResult) -> dict[str, str]:
         if parts.scheme == "redis" and unknown in REDIS_TLS_OPTIONS:
             raise CoordinationUrlError(f"?{unknown}= needs TLS; start the URL with rediss://")
         names = [name for name, _ in written]
-        if any(map(_SECRET_NAME.search, names[: names.index(unknown)] if unknown in names else names)):
+        earlier = written[: names.index(unknown)] if unknown in names else written
+        earlier = [("", parts.netloc + parts.path), *earlier]
+        if any(_SECRET_NAME.search(name) or _MISPLACED_PASSWORD.search(value) for name, value in earlier):
             which = "after the password (write `&` in a password as %26)"  # it may be the rest of the password
         else:
             which = f"`{unknown}`" if re.fullmatch(r"[\w.-]+", unknown) and "@" not in query else "in the URL"
