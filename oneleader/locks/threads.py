@@ -6,10 +6,12 @@ greenlet would see it as its own running event loop.
 
 from __future__ import annotations
 
+import _socket
 import _thread
 import asyncio
 import contextlib
 import math
+import socket
 import sys
 import threading
 import time
@@ -30,6 +32,10 @@ def _find_unpatched(name: str) -> Any:
     return None
 
 
+def has_greenlets() -> bool:
+    return _find_unpatched("allocate_lock") is not None
+
+
 def create_mutex() -> _thread.LockType:
     """Return a lock of the operating system. A greenlet must not wait for anything while it holds one."""
     return cast("_thread.LockType", (_find_unpatched("allocate_lock") or _thread.allocate_lock)())
@@ -42,8 +48,27 @@ def start_daemon_thread(function: Callable[[], None], name: str) -> None:
         threading.Thread(target=function, name=name, daemon=True).start()
 
 
+class BackgroundLoop(asyncio.SelectorEventLoop):
+    """An event loop that resolves names in daemon threads. Those of an executor delay the exit, or are greenlets."""
+
+    async def getaddrinfo(
+        self, host: Any, port: Any, *, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
+    ) -> Any:
+        resolve = _socket.getaddrinfo if has_greenlets() else socket.getaddrinfo
+        outcome: Outcome[Any] = Outcome()
+
+        def run() -> None:
+            try:
+                outcome.set(resolve(host, port, family, type, proto, flags))
+            except Exception as error:
+                outcome.set(error)
+
+        start_daemon_thread(run, "oneleader lookup")
+        return await outcome.get_async()
+
+
 class Outcome(Generic[ValueT]):
-    """A result that the background thread sets once, and that threads, greenlets and tasks can wait for."""
+    """A result that one thread sets once, and that threads, greenlets and tasks can wait for."""
 
     def __init__(self) -> None:
         self.is_done = False
@@ -70,7 +95,7 @@ class Outcome(Generic[ValueT]):
         return self.get()
 
     def wait(self, seconds: float = math.inf) -> None:
-        if _find_unpatched("allocate_lock"):
+        if has_greenlets():
             self._poll(seconds)
             return
         gate = _thread.allocate_lock()

@@ -172,7 +172,9 @@ def test_task_cancelled_during_its_write_leaves_nothing(
 
 
 @pytest.mark.parametrize("store", [STORES["postgresql"], STORES["redis"]], indirect=True)
-def test_locks_share_one_thread_and_a_few_connections(store: Store, name: str) -> None:
+def test_locks_share_one_thread_and_a_few_connections(store: Store, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PGAPPNAME", "many locks")
+
     def count_descriptors() -> int:
         return len(os.listdir("/dev/fd"))  # noqa: PTH208
 
@@ -196,8 +198,8 @@ def test_locks_share_one_thread_and_a_few_connections(store: Store, name: str) -
     asyncio.run(scenario())
     eventually(lambda: "oneleader" not in [thread.name for thread in threading.enumerate()], "the thread to end")
     if store.url.startswith("postgresql"):
-        with psycopg.connect(store.url, autocommit=True) as connection:
-            query = "SELECT FROM pg_stat_activity WHERE application_name = 'oneleader'"
+        with psycopg.connect(store.url, autocommit=True, application_name="test") as connection:
+            query = "SELECT FROM pg_stat_activity WHERE application_name = 'many locks'"
             eventually(lambda: not connection.execute(query).rowcount, "the connections to close")
 
 
@@ -220,8 +222,9 @@ with Lock(url, name, ttl=2) as lease:
     monkey.get_original("time", "sleep")(2)
 print(sum(runs), len(set(tokens)), tokens == sorted(tokens))
 """
+    url = store.url.replace("127.0.0.1", "localhost")
     start = "\n".join(steps if order == "patch first" else reversed(steps))
     with start_python(
-        "-W", "ignore", "-c", f"{start}\n{PROLOGUE}{program}", store.url, name, stderr=subprocess.PIPE
+        "-W", "ignore", "-c", f"{start}\n{PROLOGUE}{program}", url, name, stderr=subprocess.PIPE
     ) as process:
         assert process.communicate() == ("1 4 True\n", "")
