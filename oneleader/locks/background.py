@@ -13,13 +13,15 @@ import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Generic, TypeVar
 
-from oneleader.locks.threads import Outcome, create_mutex, start_daemon_thread
+from oneleader.locks.threads import BackgroundLoop, Outcome, create_mutex, start_daemon_thread
 from oneleader.runtime.coordination.sharing import Registry, share_resources
 
 LINGER_SECONDS = 1.0
 """How long an unused connection stays open. PostgreSQL waits 5 s for a connection before `DROP DATABASE` fails."""
 CLEANUP_SECONDS = 1.0
 """How long a caller waits for cleanup that it does not depend on. The cleanup then continues in the background."""
+DEFER_SECONDS = 0.05
+"""How long the background waits before it takes over what a caller has obtained by itself."""
 EXITING = "the process is exiting"
 
 ValueT = TypeVar("ValueT")
@@ -36,6 +38,9 @@ class _Worker:
 
     def __init__(self) -> None:
         self.keepers: set[Keeper[Any]] = set()
+        self.deferred: dict[Keeper[Any], Callable[[], None]] = {}
+        """Keepers that have no task yet. Whoever removes one from here is responsible for it."""
+        self._is_due = False
         self.loop: asyncio.AbstractEventLoop
         self._finished: Outcome[None] = Outcome()
         self._started = create_mutex()
@@ -52,6 +57,19 @@ class _Worker:
         with contextlib.suppress(RuntimeError):  # the loop has closed
             self.loop.call_soon_threadsafe(callback, context=contextvars.Context())
 
+    def defer(self, keeper: Keeper[Any], begin: Callable[[], None]) -> None:
+        """Call `begin` within `DEFER_SECONDS`, without waking the thread for every keeper."""
+        self.deferred[keeper] = begin
+        if not self._is_due:
+            self._is_due = True
+            self.call_soon(lambda: self.loop.call_later(DEFER_SECONDS, self._begin_deferred))
+
+    def _begin_deferred(self) -> None:
+        self._is_due = False
+        with contextlib.suppress(KeyError):
+            while True:
+                self.deferred.popitem()[1]()
+
     def close(self) -> None:
         """Give everything back, and close the connections."""
         keepers = self.keepers.copy()
@@ -65,7 +83,7 @@ class _Worker:
 
     def _run(self) -> None:
         try:
-            self.loop = asyncio.SelectorEventLoop()  # not the application's policy: gevent and fork break uvloop
+            self.loop = BackgroundLoop()
         except OSError as error:
             self._failure = error
             return
@@ -130,14 +148,17 @@ class Keeper(Generic[ValueT]):
         """Whether this is a copy in a child process, which holds nothing."""
         return os.getpid() != self._pid
 
-    def start(self) -> asyncio.AbstractEventLoop:
+    def start(self, *, may_block: bool = False) -> asyncio.AbstractEventLoop:
         """Start the task, and return its loop. It is stopped at the latest when the interpreter exits."""
         global _worker
         with _mutex:
             worker = _worker = _worker or _Worker()
             worker.keepers.add(self)
             self._worker = worker
-        worker.call_soon(self._begin)
+        if may_block and self._obtain_directly(worker.loop):
+            worker.defer(self, self._begin)
+        else:
+            worker.call_soon(self._begin)
         return worker.loop
 
     def take(self) -> ValueT:
@@ -155,13 +176,20 @@ class Keeper(Generic[ValueT]):
     def stop(self) -> None:
         """Ask the task to give back what it holds."""
         self.is_stopped = True
-        if self._worker is not None and not self.is_forked and not self.finished.is_done:
-            self._worker.call_soon(self._begin)
+        if (worker := self._worker) is None or self.is_forked:
+            return
+        try:
+            if worker.deferred.pop(self, None) and self._give_back_directly(worker.loop):
+                worker.keepers.discard(self)
+                self.finished.set(None)
+        finally:
+            if not self.finished.is_done:
+                worker.call_soon(self._begin)
 
     def close(self) -> None:
         """Stop the task and wait for it."""
         self.stop()
-        if self._worker is not None and not self.is_forked:
+        if self._worker is not None and not self.is_forked and not self.finished.is_done:
             self.finished.wait(math.inf if self.is_used else CLEANUP_SECONDS)
 
     async def aclose(self) -> None:
@@ -190,6 +218,13 @@ class Keeper(Generic[ValueT]):
 
         self._worker.call_soon(lambda: self._tasks.append(asyncio.create_task(run())))
         return outcome
+
+    def _obtain_directly(self, loop: asyncio.AbstractEventLoop) -> bool:
+        """Try to set `obtained` in the calling thread. A short block then never has to wait for the background."""
+        return False
+
+    def _give_back_directly(self, loop: asyncio.AbstractEventLoop) -> bool:
+        return False
 
     async def _keep(self) -> None:
         raise NotImplementedError

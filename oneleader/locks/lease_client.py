@@ -2,6 +2,9 @@
 
 The client needs no state file. Its only durable variable tells replies to an earlier incarnation from current ones, and
 here every incarnation is a new client with its own identity and its own requests.
+
+Switching threads costs more than a request to Redis. A thread that uses Redis often therefore asks for its first grant
+itself, and trusts it for as long as the generated client would. That client takes over if the block lasts.
 """
 
 from __future__ import annotations
@@ -11,18 +14,19 @@ import functools
 import logging
 import math
 import time
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from random import Random
 from typing import Any
 
 from oneleader.generated.lease.client import PROCESS
 from oneleader.locks.background import Keeper
-from oneleader.locks.threads import Outcome
+from oneleader.locks.threads import Outcome, has_greenlets
 from oneleader.runtime.clock import get_suspended_seconds
 from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, RedisLock
-from oneleader.runtime.coordination.service import LockService, RejectedError
+from oneleader.runtime.coordination.service import Grant, LockService, RejectedError
 from oneleader.runtime.coordination.transport import CoordinationTransport
+from oneleader.runtime.coordination.urls import LockUrl
 from oneleader.runtime.process import Name, Process, Timer
 from oneleader.runtime.replica import Replica, World
 from oneleader.runtime.storage import MemoryStorage
@@ -36,6 +40,8 @@ MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two checks of the lease. The monotonic clock may miss a system suspend."""
 RENEWAL_WAIT_SECONDS = 0.25
 """How long a release waits for a renewal in progress. Abandoning that is harmless, but costs a connection."""
+MIN_DIRECT_SECONDS = 1.0
+"""The shortest TTL, and the shortest timeout other than 0, that leave time for a blocking request."""
 
 _EVERYONE = {kind: frozenset({0}) for kind in PROCESS.kinds}
 _RANDOM = Random()
@@ -57,24 +63,54 @@ def _configure_process(ttl: float, max_pace: float) -> Process[Any, Any]:
     return replace(PROCESS, timers={name: Timer(name, length, length) for name, length in seconds.items()})
 
 
+class _FirstGrant:
+    """A grant that was obtained directly, as a `LockService` that renews it and never grants another."""
+
+    def __init__(self, service: LockService, token: int, deadline: float, suspended: float) -> None:
+        self._service, self._token = service, token
+        self._deadline = deadline + suspended
+
+    def read_deadline(self) -> float:
+        return self._deadline - get_suspended_seconds()
+
+    def end(self) -> None:
+        self._deadline = -math.inf
+
+    async def acquire(self, time_to_live: float) -> Grant | None:
+        seconds = await self.renew(self._token)
+        return None if seconds is None else Grant(self._token, seconds)
+
+    async def renew(self, token: int) -> float | None:
+        if (seconds := await self._service.renew(token)) is None:
+            self.end()
+        return seconds
+
+    async def release(self, token: int) -> None:
+        await self._service.release(token)
+
+    def freed(self) -> AsyncIterator[None]:
+        return self._service.freed()
+
+    async def close(self) -> None:
+        await self._service.close()
+
+
 class LeaseClient(Keeper[int]):
     """Acquires a lock, and renews it until it is stopped or loses it. `obtained` receives the fencing token.
 
     A lost lease is not released before `stop`, because its holder may still be working.
     """
 
-    def __init__(self, service: LockService, url: str, name: str, ttl: float, timeout: float | None) -> None:
+    def __init__(self, service: LockService, url: LockUrl, name: str, ttl: float, timeout: float | None) -> None:
         super().__init__()
         self.ended: Outcome[None] = Outcome()
         """Set when the holder must stop working."""
         self.on_loss: Callable[[], None] = lambda: None
         """Called in the background thread when the lease is lost."""
         self._name, self._ttl, self._timeout = name, ttl, timeout
-        self._process = _configure_process(
-            ttl, MAX_RENEWAL_INTERVAL_SECONDS if isinstance(service, RedisLock) else math.inf
-        )
-        self._transport = CoordinationTransport(service, self._process, ttl, self._receive, url)
-        self._transport.on_failure = self._handle_failure
+        self._service, self._url = service, url
+        self._transport: CoordinationTransport
+        self._first_grant: _FirstGrant | None = None
         self._is_lost = False
         self._token: int | None = None
         self._replica: Replica | None = None
@@ -87,30 +123,58 @@ class LeaseClient(Keeper[int]):
 
     def read_deadline(self) -> float:
         """Return the monotonic time at which the lease ends unless it is renewed, or -inf if it has ended."""
-        replica = self._replica
-        if replica is None or self._token is None or self.is_forked:
+        if self._token is None or self.is_forked:
             return -math.inf
-        deadline = replica.leads_until()
-        if deadline <= time.monotonic() or replica.token != self._token:
+        deadline = -math.inf if self._first_grant is None else self._first_grant.read_deadline()
+        if (replica := self._replica) is not None:
+            renewed = replica.leads_until()
+            deadline = max(deadline, renewed) if replica.token == self._token else deadline
+        if deadline <= time.monotonic():
             self._is_lost = True
         return -math.inf if self._is_lost else deadline
 
+    def _obtain_directly(self, loop: asyncio.AbstractEventLoop) -> bool:
+        is_hurried = min(self._ttl, self._timeout or math.inf) < MIN_DIRECT_SECONDS
+        if not isinstance(self._service, RedisLock) or is_hurried or has_greenlets():
+            return False
+        asked_at, suspended = time.monotonic(), get_suspended_seconds()
+        grant = self._service.acquire_blocking(self._ttl, loop)
+        if grant is None or time.monotonic() - asked_at > DEADLINE_FRACTION * self._ttl / 2:
+            return False  # the generated client asks again, and gets the same grant
+        self._first_grant = _FirstGrant(self._service, grant.token, asked_at + DEADLINE_FRACTION * self._ttl, suspended)
+        self._announce(grant.token)
+        return True
+
+    def _give_back_directly(self, loop: asyncio.AbstractEventLoop) -> bool:
+        self._is_lost = True
+        self.ended.set(None)
+        return isinstance(self._service, RedisLock) and self._service.release_blocking(loop)
+
+    def _announce(self, token: int) -> None:
+        self._token = token
+        log.info("acquired the lock %r (token %d)", self._name, token)
+        self.obtained.set(token)
+
     async def _keep(self) -> None:
-        loop, send = asyncio.get_running_loop(), self._transport.send
-        world = World(loop, _RANDOM, MemoryStorage(), send, self._wake, suspended=get_suspended_seconds)
-        self._replica = replica = Replica(self._process, 0, _EVERYONE, world)
+        max_pace = MAX_RENEWAL_INTERVAL_SECONDS if isinstance(self._service, RedisLock) else math.inf
+        process, service = _configure_process(self._ttl, max_pace), self._first_grant or self._service
+        self._transport = transport = CoordinationTransport(
+            service, process, self._ttl, self._receive, self._url.format()
+        )
+        transport.on_failure = self._handle_failure
+        loop = asyncio.get_running_loop()
+        world = World(loop, _RANDOM, MemoryStorage(), transport.send, self._wake, suspended=get_suspended_seconds)
+        self._replica = replica = Replica(process, 0, _EVERYONE, world)
         try:
-            await self._transport.start(watch=False)
+            await transport.start(watch=False)
             replica.start()
-            self._token = await self._acquire(replica)
-            if self._token is None:
-                return
-            self._transport.stop_watching()
-            log.info("acquired the lock %r (token %d)", self._name, self._token)
-            self.obtained.set(self._token)
-            while self.holds() and not self.is_stopped:
-                await self._sleep(min(replica.leads_until() - time.monotonic(), MAX_CHECK_INTERVAL_SECONDS))
+            if self._token is None and (token := await self._acquire(replica)) is not None:
+                transport.stop_watching()
+                self._announce(token)
+            while (remaining := self.read_deadline() - time.monotonic()) > 0 and not self.is_stopped:
+                await self._sleep(min(remaining, MAX_CHECK_INTERVAL_SECONDS))
         finally:
+            self._is_lost = True
             replica.close()
             self.ended.set(None)
         if not self.is_stopped:
@@ -139,7 +203,7 @@ class LeaseClient(Keeper[int]):
     def _receive(self, sender: Name, payload: bytes) -> None:
         assert self._replica is not None
         self._replica.received(sender, payload)
-        if self._token is None:
+        if self._token is None or not self.holds():
             self._failure = None
             self._wake()
 

@@ -82,7 +82,6 @@ class Lock:
     ) -> None:
         self.name = name
         self._url = parse_lock_url(url, name)
-        self._address = self._url.format()
         self._ttl = convert_to_seconds(ttl, "ttl", MIN_TTL_SECONDS)
         self._timeout = None if timeout is None else convert_to_seconds(timeout, "timeout", 0)
         self._tls, self._insecure = tls, insecure
@@ -123,7 +122,7 @@ class Lock:
         return ClientSettings.from_url(self._url, identity, compute_call_timeout(self._ttl), self._tls, self._insecure)
 
     def _create_client(self) -> LeaseClient:
-        return LeaseClient(self._create_settings().create_client(), self._address, self.name, self._ttl, self._timeout)
+        return LeaseClient(self._create_settings().create_client(), self._url, self.name, self._ttl, self._timeout)
 
     @contextlib.contextmanager
     def _hold(self) -> Iterator[Lease]:
@@ -136,7 +135,7 @@ class Lock:
 
         with termination.Block(interrupt, may_exit=True) as block:
             try:
-                block.watch_from(client.start())
+                block.watch_from(client.start(may_block=True))
                 lease = Lease(client, client.take())
                 yield lease
                 self._require_not_lost(client, lease)

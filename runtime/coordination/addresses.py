@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import math
 import ssl
 from collections.abc import Callable, Mapping
@@ -20,6 +21,8 @@ from oneleader.runtime.transport.addresses import is_loopback, parse_address
 from oneleader.runtime.transport.tls import TlsFiles, TlsFilesError
 
 __all__ = ["CoordinationUrlError", "service_at"]
+
+_parse_address_cached = functools.lru_cache(maxsize=64)(parse_address)
 
 
 @dataclass(frozen=True)
@@ -70,7 +73,7 @@ class ClientSettings:
         """Return the server and the login of a Redis URL."""
         if self.parsed_url.scheme == "unix" and self.tls is not None:
             raise CoordinationUrlError("a Unix socket has no TLS; remove the TLS settings")
-        server = parse_address(self.host()) if self.hosts else Path("/", self.parsed_url.path)
+        server = _parse_address_cached(self.host()) if self.hosts else Path("/", self.parsed_url.path)
         tls_options = {name: value for name, value in self.options.items() if name in REDIS_TLS_OPTIONS}
         context = get_redis_context(self.tls, tls_options) if self.encrypted else None
         login = self.options.get("user"), self.options.get("password-file"), self.password

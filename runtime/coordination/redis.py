@@ -26,15 +26,16 @@ holder loses the lock, and reserves it until it has stopped working or its lease
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 import ssl
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
 from oneleader.runtime.coordination.client import WATCH_RESTART_SECONDS, Calls, validate_time_to_live
 from oneleader.runtime.coordination.redis_server import MICROSECONDS_PER_SECOND, Endpoint, Server
-from oneleader.runtime.coordination.redis_wire import Reply
+from oneleader.runtime.coordination.redis_wire import Reply, run_blocking
 from oneleader.runtime.coordination.service import Grant, RejectedError, UnavailableError
 from oneleader.runtime.coordination.sharing import wait_for_event
 from oneleader.runtime.transport.addresses import Address
@@ -131,20 +132,28 @@ class RedisLock:
         """The last token granted and the last one released or lost. Such a grant is never returned again."""
 
     async def acquire(self, time_to_live: float) -> Grant | None:
-        duration = max(1, round(validate_time_to_live(time_to_live) * MICROSECONDS_PER_SECOND))
+        validate_time_to_live(time_to_live)
         async with self._calls.turn():
-            self._ttl_us = duration
-            match await self._run(ACQUIRE, duration, self._released, self._highest_token, self._rival_ttl_us):
-                case [1, int(token), int(ends)]:
-                    self._granted = self._highest_token = token
-                    self._ends_us, self._rival_ttl_us = ends, 0
-                    return Grant(token, duration / MICROSECONDS_PER_SECOND)
-                case [0, int(token), int(left)]:
-                    seen = max((self._highest_token, self._rival_ttl_us), (token, max(0, left)))
-                    self._highest_token, self._rival_ttl_us = seen
-                    return None
-                case other:
-                    raise UnavailableError(f"unexpected reply from Redis: {other}")
+            return await self._acquire(time_to_live, self._run)
+
+    def acquire_blocking(self, time_to_live: float, loop: asyncio.AbstractEventLoop) -> Grant | None:
+        """Acquire in the calling thread, before the client is used in `loop`. Return None if that fails in any way."""
+        if (server := self._server.borrow(loop)) is not None:
+            with suppress(UnavailableError):
+                return run_blocking(
+                    self._acquire(
+                        time_to_live, lambda script, *rest: server.evaluate_blocking(script, self._key, self._me, *rest)
+                    )
+                )
+        return None
+
+    def release_blocking(self, loop: asyncio.AbstractEventLoop) -> bool:
+        """Release the grant of `acquire_blocking`. Return False if that fails, in which case `close` is needed."""
+        if (server := self._server.borrow(loop)) is not None:
+            with suppress(UnavailableError):
+                run_blocking(server.evaluate_blocking(RELEASE, self._key, self._me, self._granted))
+                return True
+        return False
 
     async def renew(self, token: int) -> float | None:
         async with self._calls.turn():
@@ -177,6 +186,20 @@ class RedisLock:
                     await self._run(RELEASE, "any")
         self._calls.end()
         self._server.release()
+
+    async def _acquire(self, time_to_live: float, run: Callable[..., Awaitable[Reply]]) -> Grant | None:
+        self._ttl_us = max(1, round(time_to_live * MICROSECONDS_PER_SECOND))
+        match await run(ACQUIRE, self._ttl_us, self._released, self._highest_token, self._rival_ttl_us):
+            case [1, int(token), int(ends)]:
+                self._granted = self._highest_token = token
+                self._ends_us, self._rival_ttl_us = ends, 0
+                return Grant(token, self._ttl_us / MICROSECONDS_PER_SECOND)
+            case [0, int(token), int(left)]:
+                seen = max((self._highest_token, self._rival_ttl_us), (token, max(0, left)))
+                self._highest_token, self._rival_ttl_us = seen
+                return None
+            case other:
+                raise UnavailableError(f"unexpected reply from Redis: {other}")
 
     async def _watch(self, notify: Callable[[], None]) -> None:
         """Call `notify` when the lock is released or its lease expires.

@@ -6,11 +6,19 @@ import asyncio
 import functools
 import logging
 import ssl
+import threading
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from oneleader.runtime.coordination.redis_wire import Connection, RedisReplyError, Reply, connect
+from oneleader.runtime.coordination.redis_wire import (
+    Connection,
+    Peer,
+    RedisReplyError,
+    Reply,
+    connect,
+    connect_blocking,
+)
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from oneleader.runtime.coordination.sharing import Handle, Pool, Subscriptions
 from oneleader.runtime.coordination.url_dialects import SENTINEL_AND_CLUSTER
@@ -48,11 +56,25 @@ class Endpoint:
     """Identifies `user`. Endpoints that are equal may share connections."""
 
 
+@dataclass(eq=False)
+class _Request:
+    script: str
+    key: str
+    arguments: tuple[str | int, ...]
+    reply: Reply | RedisReplyError = None
+    is_over: bool = False
+    """Whether it has been answered or abandoned."""
+    batch_ended: asyncio.Event | None = None
+
+
 @dataclass(frozen=True)
 class _Inspected:
     connection: Connection
     started_at: int
     """The time, in microseconds on the server's clock, before which it may have lost data. 0 if it is durable."""
+
+    def send(self, request: _Request) -> None:
+        self.connection.send("EVAL", request.script, 1, request.key, self.started_at, *request.arguments)
 
     def close(self) -> None:
         self.connection.close()
@@ -65,6 +87,12 @@ class Server:
         self.subscriptions = Subscriptions(self._listen)
         self._endpoint = endpoint
         self._pool: Pool[_Inspected] = Pool()
+        self._unsent: dict[_Request, None] = {}
+        self._peer: Peer | None = None
+        """Where the latest connection led. None after a blocking request has failed, so that no more are made."""
+        self._blocking: _Inspected | None = None
+        self._blocking_turn = threading.Lock()
+        self._is_closed = False
 
     @classmethod
     def share(cls, endpoint: Endpoint) -> Handle[Server]:
@@ -72,32 +100,89 @@ class Server:
 
     async def evaluate(self, script: str, key: str, *arguments: str | int) -> Reply:
         """Run an idempotent script. Its first argument is the time before which the server may have lost data."""
+        request = _Request(script, key, arguments)
+        self._unsent[request] = None
         try:
-            return await self._pool.run(
-                self._connect_and_inspect,
-                lambda link: link.connection.ask("EVAL", script, 1, key, link.started_at, *arguments),
-            )
-        except RedisReplyError as error:
-            raise _classify(error) from None
+            while not request.is_over:
+                await self._pool.run(self._connect_and_inspect, lambda link: self._send_batch(link, request))
+                if request.batch_ended is not None:  # another caller may have sent it
+                    await request.batch_ended.wait()
+        except UnavailableError as error:
+            if not request.is_over:
+                raise (_classify(error) if isinstance(error, RedisReplyError) else error) from None
+        finally:
+            request.is_over = True
+            self._unsent.pop(request, None)
+        if isinstance(request.reply, RedisReplyError):
+            raise _classify(request.reply)
+        return request.reply
+
+    async def evaluate_blocking(self, script: str, key: str, *arguments: str | int) -> Reply:
+        """Do the same as `evaluate` in any thread, for `run_blocking`. Fail at once unless the server is in use."""
+        if (peer := self._peer) is None or not self._blocking_turn.acquire(blocking=False):
+            raise UnavailableError("no blocking connection is available")
+        try:
+            self._blocking = self._blocking or await self._connect_and_inspect(peer)
+            self._blocking.send(_Request(script, key, arguments))
+            return await self._blocking.connection.receive()
+        except BaseException:
+            self._peer = None
+            self._close_blocking()
+            raise
+        finally:
+            self._blocking_turn.release()
+            if self._is_closed:
+                self._close_blocking()
 
     def close(self) -> None:
+        self._is_closed, self._peer = True, None
         self.subscriptions.close()
         self._pool.close()
+        if self._blocking_turn.acquire(blocking=False):  # for good. Otherwise its user closes the connection
+            self._close_blocking()
 
-    async def _connect(self) -> Connection:
-        endpoint = self._endpoint
-        connection = await connect(endpoint.server, endpoint.tls)
+    async def _send_batch(self, link: _Inspected, own: _Request) -> None:
+        """Send all waiting requests at once, so that the renewals of many locks share a round trip and a disk write."""
+        if own not in self._unsent:  # its caller must not wait for the batch of those that came later
+            return
+        batch, self._unsent, ended = self._unsent, {}, asyncio.Event()
+        failure = None
         try:
-            if endpoint.user is not None:
-                await _log_in(connection, *endpoint.user())
+            for request in batch:
+                request.batch_ended = ended
+                link.send(request)
+            for request in batch:
+                try:
+                    request.reply = await link.connection.receive()
+                except RedisReplyError as error:
+                    request.reply = failure = error
+                request.is_over = True
+        finally:
+            self._unsent |= {request: None for request in batch if not request.is_over}
+            ended.set()
+        if failure is not None:  # so that the next request reconnects, perhaps to a new primary
+            raise UnavailableError(str(failure))  # the caller may not be the one whose request was rejected
+        self._peer = link.connection.peer
+
+    def _close_blocking(self) -> None:
+        link, self._blocking = self._blocking, None
+        if link is not None:
+            link.close()
+
+    async def _connect(self, peer: Peer | None = None) -> Connection:
+        server, tls, user = self._endpoint.server, self._endpoint.tls, self._endpoint.user
+        connection = await (connect(server, tls) if peer is None else connect_blocking(server, tls, peer))
+        try:
+            if user is not None:
+                await _log_in(connection, *user())
         except BaseException:
             connection.close()
             raise
         return connection
 
-    async def _connect_and_inspect(self) -> _Inspected:
+    async def _connect_and_inspect(self, peer: Peer | None = None) -> _Inspected:
         """Connect, and check the server's eviction and persistence settings."""
-        server, connection = self._endpoint.server, await self._connect()
+        server, connection = self._endpoint.server, await self._connect(peer)
         try:
             info = dict(line.partition(":")[::2] for line in str(await connection.ask("INFO")).splitlines())
             if "sentinel" in (info.get("redis_mode"), info.get("server_mode")):

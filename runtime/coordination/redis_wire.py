@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
+from collections.abc import Coroutine
 from pathlib import Path
-from typing import TypeAlias
+from typing import Any, TypeAlias, TypeVar
 
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 from oneleader.runtime.coordination.tls import is_tls_rejection
@@ -14,6 +16,11 @@ from oneleader.runtime.transport.addresses import Address
 Reply: TypeAlias = "int | str | list[Reply] | None"
 MAX_REPLY_BYTES = 1024 * 1024
 """The maximum size in bytes of one part of a reply."""
+BLOCKING_TIMEOUT_SECONDS = 0.25
+Peer = tuple[socket.AddressFamily, Any]
+"""The family and the address of the socket to which a connection leads."""
+
+ResultT = TypeVar("ResultT")
 
 
 class RedisReplyError(UnavailableError):
@@ -24,14 +31,48 @@ class RedisReplyError(UnavailableError):
         self.code = reply.partition(" ")[0]
 
 
+class _BlockingStream:
+    """A socket with the methods of asyncio's streams. They block the thread instead of suspending the coroutine."""
+
+    def __init__(self, connected: socket.socket) -> None:
+        self.transport = self
+        self._socket, self._file = connected, connected.makefile("rb")
+        self._unsent = b""
+
+    def write(self, data: bytes) -> None:
+        self._unsent += data
+
+    async def readuntil(self, separator: bytes) -> bytes:
+        if self._unsent:
+            data, self._unsent = self._unsent, b""
+            self._socket.sendall(data)
+        if not (line := self._file.readline(MAX_REPLY_BYTES)).endswith(separator):
+            raise EOFError
+        return line
+
+    async def readexactly(self, size: int) -> bytes:
+        if len(data := self._file.read(size)) < size:
+            raise EOFError
+        return data
+
+    def abort(self) -> None:
+        self._file.close()
+        self._socket.close()
+
+
 class Connection:
     """A connection that carries one request at a time. Its methods raise `UnavailableError` on failure.
 
     A caller that stops waiting for a reply must close the connection.
     """
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def __init__(
+        self, reader: asyncio.StreamReader | _BlockingStream, writer: asyncio.StreamWriter | _BlockingStream
+    ) -> None:
         self._reader, self._writer = reader, writer
+        self.peer: Peer | None = None
+        if isinstance(writer, asyncio.StreamWriter) and (address := writer.get_extra_info("peername")):
+            self.peer = writer.get_extra_info("socket").family, address
 
     async def ask(self, *words: str | int) -> Reply:
         """Send a command and return its reply. Raise `RedisReplyError` for an error reply."""
@@ -79,6 +120,31 @@ async def connect(server: Address | Path, tls: ssl.SSLContext | None) -> Connect
         return Connection(*await asyncio.open_connection(server.host, server.port, ssl=tls))
     except (OSError, UnicodeError) as error:
         raise _describe_failure(str(server), error) from error
+
+
+async def connect_blocking(server: Address | Path, tls: ssl.SSLContext | None, peer: Peer) -> Connection:
+    """Return a connection for `run_blocking`. `peer` is that of an earlier connection, since DNS has no timeout."""
+    connected = socket.socket(peer[0])
+    try:
+        connected.settimeout(BLOCKING_TIMEOUT_SECONDS)
+        connected.connect(peer[1])
+        if isinstance(server, Address):
+            connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            connected = connected if tls is None else tls.wrap_socket(connected, server_hostname=server.host)
+    except OSError as error:
+        connected.close()
+        raise _describe_failure(str(server), error) from error
+    return Connection(stream := _BlockingStream(connected), stream)
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, ResultT]) -> ResultT:
+    """Run a coroutine that uses only blocking connections, and so never suspends."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        result: ResultT = end.value
+        return result
+    raise AssertionError("the coroutine needs an event loop")
 
 
 def _describe_failure(context: str, error: Exception) -> UnavailableError:

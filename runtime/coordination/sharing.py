@@ -76,6 +76,15 @@ class Handle(Generic[ResourceT]):
         resource: ResourceT = self._entry.resource
         return resource
 
+    def borrow(self, loop: asyncio.AbstractEventLoop) -> ResourceT | None:
+        """Return the resource if `loop` has it, from any thread. It is kept as if it had just been released."""
+        registry = _registries.get(loop)
+        if registry is None or (entry := registry.entries.get(self._key)) is None:
+            return None
+        entry.released_at = time.monotonic()
+        resource: ResourceT = entry.resource
+        return resource
+
     def release(self) -> None:
         entry, self._entry = self._entry, None
         if entry is not None:

@@ -19,6 +19,7 @@ from tests.runtime.coordination.servers import started
 from tests.runtime.coordination.worlds import answered, closing, granted_in_time
 from tests.runtime.transport.certificates import authority
 from tests.support.commands import run_cli
+from tests.support.waiting import eventually
 
 NOON = datetime(2020, 1, 1, 12, tzinfo=UTC)
 
@@ -103,6 +104,37 @@ def test_outage_is_retried(server: Server, client: redis.Redis) -> None:
         pytest.fail("acquired without memory")
 
 
+def test_short_blocks_need_no_background_task_and_long_ones_are_renewed(server: Server, client: redis.Redis) -> None:
+    lock = Lock(f"redis://{server.hosts}", "a", ttl=2)
+    with Lock(f"redis://{server.hosts}", "keeps the connections open"):
+
+        def is_direct() -> bool:
+            with lock as lease:
+                assert client.hget("a", "holder")
+            assert not client.hget("a", "holder") and not lease.held()
+            return lease._client._replica is None
+
+        eventually(is_direct)
+        with pytest.raises(LockLostError), lock as lease:  # noqa: PT012
+            assert lease.wait(2.5) and int(client.hget("a", "token")) == lease.token
+            client.hset("a", mapping={"holder": "", "token": lease.token + 1, "until": 0})
+            assert not lease.wait(600)
+
+
+@pytest.mark.parametrize("fault", ["stolen", "paused"])
+def test_direct_grant_is_lost_without_a_renewal(server: Server, client: redis.Redis, fault: str) -> None:
+    url = f"redis://{server.hosts}"
+    with Lock(url, "keeps the connections open", ttl="1h"):
+        with pytest.raises(LockLostError), Lock(url, "a", ttl=2) as lease:  # noqa: PT012
+            if fault == "stolen":
+                client.hset("a", mapping={"holder": "", "token": lease.token + 1, "until": 0})
+            else:
+                server.pause()
+            assert lease.read_deadline() <= time.monotonic() + 0.7 * 2 and not lease.wait(600)
+            server.resume()
+        assert not client.hget("a", "holder")
+
+
 def test_forgotten_holder_keeps_others_out_until_its_block_ends(server: Server) -> None:
     url = f"redis://{server.hosts}"
     with contextlib.suppress(LockLostError), Lock(url, "a", ttl="1h") as lease:
@@ -148,5 +180,6 @@ def test_tls_options_of_redis_py(tmp_path: Path) -> None:
             ("127.0.0.1", "ssl_cert_reqs=none", True),
         ):
             outcome = contextlib.nullcontext() if is_accepted else pytest.raises(RejectedError, match="certificate")
-            with outcome, Lock(f"rediss://{host}:{server.other_port}/0?{login}&{query}", "a") as lease:
+            url = f"rediss://{host}:{server.other_port}/0?{login}&{query}"
+            with outcome, Lock(url, "a"), Lock(url, "on a blocking connection") as lease:
                 assert lease.held()
