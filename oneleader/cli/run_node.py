@@ -27,7 +27,7 @@ from oneleader.spec.text_file import TextDecodeError, read_text
 DEFAULT = "production"
 PACKAGE = "elector"
 MAX_CACHED_PACKAGES = 16
-URL_OPTIONS = ("name", "ttl", "once_per", "at_least_once", "insecure")
+URL_OPTIONS = ("name", "ttl", "timeout", "once_per", "timezone", "at_least_once", "skip_if_running", "insecure")
 BEGIN = (
     "import sys; sys.path.insert(0, sys.argv[1]); sys.argv = ['oneleader', *sys.argv[2:]]; "
     f"from {PACKAGE}.__main__ import run; sys.exit(run())"

@@ -29,6 +29,8 @@ from oneleader.runtime.process_tree import Command
 
 GRACE_FRACTION = 0.2
 """The longest grace period as a fraction of the lease, which the client gives up when 0.3 of it is left."""
+GAVE_UP = 75
+"""The exit status after `--timeout`, which is EX_TEMPFAIL in sysexits.h."""
 
 
 def run_url(request: RunOptions) -> NoReturn:
@@ -52,19 +54,25 @@ def run_url(request: RunOptions) -> NoReturn:
         raise Exit(run_with_lock(guard, command) if isinstance(guard, Lock) else run_once(guard, command))
     except RejectedError as error:
         _fail(str(error))
+    except TimeoutError as error:
+        _fail(str(error), GAVE_UP)
     except (UnavailableError, ClockSkewError, ClaimLostError) as error:
         _fail(str(error), FAILED)
 
 
 def _create_guard(request: RunOptions, name: str, ttl: float) -> Lock | Once:
     if request.once_per is None:
-        return Lock(request.config, name, ttl=ttl, insecure=request.insecure)
-    parse_schedule(request.once_per, None, ("--once-per", ""))  # so that errors name the flag
+        text = request.timeout
+        timeout = None if text is None else convert_to_seconds(0 if text == "0" else text, "--timeout", 0)
+        return Lock(request.config, name, ttl=ttl, timeout=timeout, insecure=request.insecure)
+    parse_schedule(request.once_per, request.timezone, ("--once-per", "--timezone"))  # so that errors name the flags
     return Once(
         request.config,
         name,
         per=request.once_per,
+        timezone=request.timezone,
         guarantee="at-least-once" if request.at_least_once else "at-most-once",
+        skip_if_running=request.skip_if_running,
         ttl=ttl,
         insecure=request.insecure,
     )
@@ -92,8 +100,15 @@ def _reject_unused_options(request: RunOptions) -> None:
     for flag, value in (("--spec", request.spec), ("--node", request.node)):
         if value is not None:
             _fail(f"{flag} applies only to a configuration file, not to a URL")
-    if request.once_per is None and request.at_least_once:
-        _fail("--at-least-once needs --once-per")
+    for flag, is_given in (
+        ("--at-least-once", request.at_least_once),
+        ("--skip-if-running", request.skip_if_running),
+        ("--timezone", request.timezone is not None),
+    ):
+        if is_given and request.once_per is None:
+            _fail(f"{flag} needs --once-per")
+    if request.once_per is not None and request.timeout is not None:
+        _fail("--timeout applies only to a lock; with --once-per, use --skip-if-running to skip an overlapping run")
 
 
 def _choose_name(request: RunOptions) -> str:

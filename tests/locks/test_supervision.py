@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import Lock, Once
 from oneleader.runtime.process_tree import Command, Ending, ProcessTree
 from tests.locks.stores_support import ENVIRONMENT, start_python
 from tests.support.commands import run_cli
@@ -124,3 +125,16 @@ def test_exit_status_is_that_of_a_shell(file_url: str, tmp_path: Path, mode: int
     (tmp_path / "script").write_text(text)
     (tmp_path / "script").chmod(mode)
     assert run_cli("run", file_url, "--", "./script", cwd=tmp_path).returncode == status
+
+
+@pytest.mark.parametrize("timeout", ["0", "50ms"])
+def test_timeout_exits_with_status_75(file_url: str, timeout: str) -> None:
+    with Lock(file_url, "a"):
+        assert run_cli("run", file_url, "--name", "a", "--timeout", timeout, "--", "true").returncode == 75
+
+
+def test_skip_if_running_skips_the_command(file_url: str) -> None:
+    arguments = "run", file_url, "--name", "a", "--once-per", "day", "--timezone", "Asia/Tokyo", "--skip-if-running"
+    with Once(file_url, "a", per="270000h", skip_if_running=True):
+        assert run_cli(*arguments, "--", "false").returncode == 0
+    assert run_cli(*arguments, "--", "false").returncode == 1

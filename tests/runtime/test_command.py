@@ -85,10 +85,11 @@ def test_command_stops_on_leadership_loss_and_restarts_on_reelection(
             assert process.wait() == 3
 
 
-def test_process_group_is_killed_after_grace_period(
+def test_descendants_are_killed_after_grace_period(
     tmp_path: Path, ports: list[int], others: contextlib.ExitStack
 ) -> None:
-    with running(tmp_path, ports, "sh", "-c", "trap '' TERM; sleep 1000 & echo $!; wait; sleep 1000") as process:
+    script = f"trap '' TERM; {'setsid' * (sys.platform == 'linux')} sleep 1000 & echo $!; wait; sleep 1000"
+    with running(tmp_path, ports, "sh", "-c", script) as process:
         began = int(said(process))
         others.close()
         gone(began)

@@ -180,13 +180,28 @@ class RunOptions:
         str | None,
         Option("With a URL: how long the lock or claim outlives a host that crashes.", metavar="TIME", shown="10 s"),
     ] = None
+    timeout: Annotated[
+        str | None,
+        Option(
+            "With a URL: exit with status 75 if the lock is not acquired in this time. 0s tries once.",
+            metavar="TIME",
+            shown="wait forever",
+        ),
+    ] = None
     once_per: Annotated[
         str | None,
         Option(
-            "With a URL: run the command only if no host has run it in the current time slot of this length.",
-            metavar="TIME",
+            "With a URL: run the command only if no host has run it in the current time slot. Pass a "
+            "duration, day, week, month or a cron expression.",
+            metavar="SLOT",
         ),
     ] = None
+    timezone: Annotated[
+        str | None, Option("With --once-per: the time zone of the calendar.", metavar="ZONE", shown="UTC")
+    ] = None
+    skip_if_running: Annotated[
+        bool, Option("With --once-per: skip the command while an earlier run is active on any host.")
+    ] = False
     at_least_once: Annotated[
         bool, Option("With --once-per: wait while another host runs the command, and run it again if that fails.")
     ] = False
