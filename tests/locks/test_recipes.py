@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from bench.servers import Server
 from tests.docs.markdown import PAGES, blocks
 from tests.locks.stores_support import ENVIRONMENT, STORES, Store, start_python
 from tests.support.ports import free_ports
@@ -31,14 +32,15 @@ def adapt_job(store: Store, name: str) -> dict[str, str]:
     return {'os.environ["DATABASE_URL"], "reports", per="1h"': f'{store.url!r}, {name!r}, per="1s"'}
 
 
-def test_five_line_example_hands_over_on_sigterm(file_url: str) -> None:
+def test_lock_example_hands_over_on_sigterm_and_ends_cleanly_on_loss(file_url: str, tmp_path: Path) -> None:
     program = read_recipe("lock", {"file:///tmp/locks": file_url, "wait(1)": "wait(0.05)"})
-    assert len(program.splitlines()) == 5
     with start_python("-c", program) as first:
         assert first.stdout.readline().split()[-1] == "1"
         with start_python("-c", program) as second:
             first.terminate()
             assert second.stdout.readline().split()[-1] == "2"
+            (tmp_path / "locks").rename(tmp_path / "moved")
+            assert second.stdout.read().endswith("no longer leading\n") and second.wait() == 0
 
 
 @with_database
@@ -54,6 +56,27 @@ def test_fastapi_recipe_runs_each_slot_once(store: Store, name: str, tmp_path: P
         ["-m", "uvicorn", "app:app", "--host", "127.0.0.1", "--port", str(port)] for port in free_ports(REPLICAS)
     ]
     assert_slots_are_distinct(commands, tmp_path)
+
+
+@with_database
+@pytest.mark.external("redis")
+def test_celery_recipe_runs_each_slot_once(store: Store, name: str, tmp_path: Path, redis_server: Server) -> None:
+    changes = {"crontab(minute=0)": "0.5", 'os.environ["BROKER_URL"]': f'"redis://{redis_server.hosts}/6"'}
+    program = read_recipe("celery", {**adapt_job(store, name), **changes})
+    (tmp_path / "app.py").write_text(f"{program}app.conf.worker_redirect_stdouts = False\n")
+    beats = [f"-m celery -A app beat -s schedule{number}".split() for number in range(2)]
+    assert_slots_are_distinct([*beats, ["-m", "celery", "-A", "app", "worker", "-P", "threads"]], tmp_path)
+
+
+@with_database
+def test_django_recipe_runs_command_once(store: Store, name: str, tmp_path: Path) -> None:
+    (commands := tmp_path / "shop" / "management" / "commands").mkdir(parents=True)
+    (commands / "send_reports.py").write_text(read_recipe("django", {**adapt_job(store, name), '"1s"': '"270000h"'}))
+    (tmp_path / "settings.py").write_text('INSTALLED_APPS = ["shop"]\n')
+    with contextlib.ExitStack() as stack:
+        arguments = "-m", "django", "send_reports", "--settings", "settings"
+        hosts = [stack.enter_context(start_python(*arguments, cwd=tmp_path)) for _ in range(REPLICAS)]
+        assert sorted((host.stdout.read().count("sending"), host.wait()) for host in hosts) == [(0, 0), (0, 0), (1, 0)]
 
 
 def assert_slots_are_distinct(commands: list[list[str]], directory: Path) -> None:
