@@ -30,6 +30,7 @@ needs_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
 REQUIREMENTS = {
     "broken_links": [pytest.mark.external("network-tools")],
     "cluster": [needs_linux, pytest.mark.external("ray")],
+    "locks": [needs_linux, pytest.mark.external("redis", "postgresql")],
     "many_elections": [needs_linux],
     "peers": [pytest.mark.external("spin")],
     "recorder": [needs_linux],
