@@ -28,8 +28,11 @@ from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.verify import InvalidReportError, ReceivedReport, compare_reports, parse_report
 
 WRONG, OPEN = 1, 3
-SECONDS, PROCESSES = 30.0, 2
-"""The time limit of each query to the independent solver, and the number of queries that run in parallel."""
+SECONDS, PROCESSES = 120.0, 2
+"""The time limit of each query to the independent solver, and the number of queries that run in parallel.
+
+Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
+"""
 MAX_PRINTED_DIFFERENCES = 20
 """The maximum number of differences to print."""
 
