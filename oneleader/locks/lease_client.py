@@ -36,6 +36,8 @@ log = logging.getLogger("oneleader")
 DEADLINE_FRACTION = 0.7
 """The part of a lease that the client relies on. The rest allows for clock drift and for stopping."""
 PACE_FRACTION = 0.1
+MANY_LOCKS, BUSY_PACE_FRACTION = 100, 0.25
+"""A process with many locks renews further ones less often, so that its one thread keeps up."""
 MAX_CHECK_INTERVAL_SECONDS = 1.0
 """Maximum seconds between two checks of the lease. The monotonic clock may miss a system suspend."""
 RENEWAL_WAIT_SECONDS = 0.25
@@ -57,9 +59,8 @@ def compute_call_timeout(ttl: float) -> float:
 
 
 @functools.lru_cache(maxsize=64)
-def _configure_process(ttl: float, max_pace: float) -> Process[Any, Any]:
-    seconds = {"deadline": DEADLINE_FRACTION * ttl, "asked": DEADLINE_FRACTION * ttl}
-    seconds["pace"] = min(PACE_FRACTION * ttl, max_pace)
+def _configure_process(ttl: float, pace: float) -> Process[Any, Any]:
+    seconds = {"deadline": DEADLINE_FRACTION * ttl, "asked": DEADLINE_FRACTION * ttl, "pace": pace}
     return replace(PROCESS, timers={name: Timer(name, length, length) for name, length in seconds.items()})
 
 
@@ -157,7 +158,10 @@ class LeaseClient(Keeper[int]):
 
     async def _keep(self) -> None:
         max_pace = MAX_RENEWAL_INTERVAL_SECONDS if isinstance(self._service, RedisLock) else math.inf
-        process, service = _configure_process(self._ttl, max_pace), self._first_grant or self._service
+        assert self._worker is not None
+        fraction = BUSY_PACE_FRACTION if len(self._worker.keepers) > MANY_LOCKS else PACE_FRACTION
+        pace = min(fraction * self._ttl, max_pace)
+        process, service = _configure_process(self._ttl, pace), self._first_grant or self._service
         self._transport = transport = CoordinationTransport(
             service, process, self._ttl, self._receive, self._url.format()
         )
