@@ -34,7 +34,7 @@ COMMAND = "python -m bench.locks"
 MAX_RATIO = 2.0
 TTL_SECONDS = 10
 HANDOVERS_PER_ROUND = 5
-HOLD_SECONDS = 2.0
+HOLD_SECONDS = 5.0
 
 Guard = Callable[[], contextlib.AbstractContextManager[object]]
 
