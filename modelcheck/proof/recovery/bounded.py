@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import lru_cache
 
+from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
@@ -18,6 +19,8 @@ from oneleader.modelcheck.proof.recovery.goals import is_provable
 from oneleader.modelcheck.proof.recovery.lemmas import QUERY_SECONDS, derive_lemmas, to_claim
 from oneleader.modelcheck.proof.recovery.schedule import find_unschedulable
 from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Read, Self
 from oneleader.spec.types import NatType, ProcessType
@@ -38,6 +41,8 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
     setting = _share_setting(replace(model.protocol, properties=properties), model.sizes, model.network, model.faults)
     if setting.crashes and not any(list_crashable_groups(model, claim)):
         return False  # nodes would have to restart first, and the state after that may be beyond the bounds
+    if claim.quorum_is_own:
+        model = _verify_all_invariants(model)
     selected = [other for other in properties if model.only is None or other.name in model.only]
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
@@ -52,6 +57,21 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
         return bool(lemmas) and is_proved((*known, *lemmas))
     except (UnprovableError, MissingSolverError):
         return False
+
+
+def _verify_all_invariants(model: Model) -> Model:
+    """Return the model with all its invariants selected, if a search shows that they hold.
+
+    With per-process quorums, that search is far smaller than the one for recovery, which the invariants can replace.
+    """
+    claims = (claim for claim in model.protocol.properties if not observes_network((claim,)))
+    names = frozenset(claim.name for claim in claims if claim.kind in IN_EVERY_STATE)
+    if model.only is None or names <= model.only:
+        return model
+    exploration = explore(replace(model, only=names), Options())
+    if exploration.is_interrupted:
+        raise KeyboardInterrupt
+    return replace(model, only=model.only | names) if exploration.answer is Answer.HOLDS else model
 
 
 # A model usually has several `recovers` properties, and they need the same encoding and the same lemmas.

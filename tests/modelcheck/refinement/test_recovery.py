@@ -4,11 +4,16 @@ import pytest
 
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
 from oneleader.modelcheck.refinement.recovery import prove_recovery
 from oneleader.modelcheck.refinement.verdict import Recovery
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.steps import Send
 from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.overrides import check_from
 from tests.modelcheck.upgrades.specs import protocol
 
 FULL, CORE = (list_builtin_specs()[name].read_text(encoding="utf-8") for name in ("production_members", "members"))
@@ -38,6 +43,16 @@ def test_every_quorum_can_elect(size):
 def test_recovery_is_not_proved_without_its_reasons(full, core):
     assert (full, core) != (FULL, CORE)
     assert prove(full, [3], core) == ()
+
+
+@pytest.mark.slow
+def test_check_proves_recovery_when_only_that_property_is_selected():
+    spec = protocol(FULL)
+    row = check_from("3 nodes, term <= 2, version <= 0", spec, "test")
+    options = Options(
+        Limits(memory_bytes=1 << 29), only=frozenset({"a_leader_is_followed"}), recovery_prover=ScheduleProver()
+    )
+    assert run_check(spec, row, options).explorations[0].answer is Answer.HOLDS
 
 
 @pytest.mark.parametrize(("text", "elects"), [(FULL, True), (SILENT, False)], ids=["current", "silent denial"])
