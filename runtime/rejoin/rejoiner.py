@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import time
 from dataclasses import dataclass
 from random import Random
@@ -11,7 +12,7 @@ from random import Random
 import msgspec
 
 from oneleader.runtime.config import Settings
-from oneleader.runtime.peer_registry import PeerRegistry
+from oneleader.runtime.peer_registry import PEER_WAIT_SECONDS, PeerRegistry
 from oneleader.runtime.process import Name, Rejoining
 from oneleader.runtime.rejoin import machine
 from oneleader.runtime.rejoin.machine import Answer, Peer, Progress, Question
@@ -62,12 +63,14 @@ class Rejoiner:
         self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
         self._began_at = self._warn_at = 0.0
         self._retry: asyncio.TimerHandle | None = None
-        self._is_member = False
-        """False until the node has started, because a node with an empty state may be about to find that it is lost."""
+        self._may_be_backup = registry.promises.made
+        self._vouches_from = math.inf
+        """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
 
     def start(self) -> None:
-        """Record that the node has waited for its peers, and apply the setting `tokens-above`."""
-        self._is_member = True
+        """Record that the node has started, and apply the setting `tokens-above`."""
+        # Only a node with an empty state has already waited for its peers to recognize it.
+        self._vouches_from = self._loop.time() + (PEER_WAIT_SECONDS if self._may_be_backup else 0.0)
         if self._state.progress is None and self._get_term() < self._settings.config.tokens_above:
             self._abstain(0)
 
@@ -115,7 +118,7 @@ class Rejoiner:
             self._state, sender.number, question, self._get_term(), promise, self._draw_nonce()
         )
         self._adopt(state, sender)
-        if reply is not None and (self._is_member or question.round == 1):
+        if reply is not None and (question.round == 1 or self._loop.time() >= self._vouches_from):
             self._transport.send_note(sender, msgspec.msgpack.encode(reply))
 
     def _receive(self, sender: Name, reply: Answer) -> None:
@@ -147,6 +150,7 @@ class Rejoiner:
         if self._replica.failure is None:
             self._ages.set_outdated(None)
             self.completed += 1
+            self._vouches_from = self._loop.time()
             elapsed = format_duration(self._loop.time() - self._began_at)
             log.info("%s has rejoined the cluster after %s, in term %d", self._settings.me, elapsed, self._get_term())
 

@@ -9,6 +9,7 @@ from oneleader import AsyncElection
 from oneleader.generated.production.node import PROCESS
 from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.metrics import metrics_of
+from oneleader.runtime.rejoin import rejoiner
 from oneleader.runtime.storage import ForeignStateError
 from tests.runtime.lease.cluster_support import open_cluster
 from tests.support.waiting import eventually_async
@@ -145,6 +146,39 @@ def test_cluster_stops_after_too_many_losses_and_starts_over_with_higher_tokens(
                 replace_files(tmp_path, name, {})
             await cluster.start_all(**{"tokens-above": 1000})
             assert (await cluster.wait_for_leader())[1] > 1000
+
+    asyncio.run(main())
+
+
+def test_backup_that_is_about_to_be_recognized_does_not_help_a_peer_to_rejoin(tmp_path, monkeypatch):
+    """The two nodes may have won a term without the third, so rejoining could repeat tokens."""
+
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            await settle(cluster)
+            backups = {name: read_files(tmp_path, name) for name in ("node1", "node2")}
+            await change_leader(cluster)
+            for name, files in backups.items():
+                await cluster.stop(name)
+                replace_files(tmp_path, name, files)
+            await cluster.stop("node3")
+            monkeypatch.setattr(rejoiner, "PEER_WAIT_SECONDS", 0.0)
+            await cluster.start("node3")
+            first = (await cluster.start("node1")).node
+            await eventually_async(lambda: (status := first.status().rejoining) and status.waiting_for == ("node2",))
+            transport, delayed = cluster.nodes["node3"].transport, []
+            deliver = transport._noted
+            transport._noted = lambda peer, note: delayed.append((peer, note)) if peer.number else deliver(peer, note)
+            monkeypatch.setattr(rejoiner, "PEER_WAIT_SECONDS", 120.0)
+            second = (await cluster.start("node2")).node
+            await eventually_async(lambda: first.rejoiner.completed or first.status().rejoining.round == 2)
+            await asyncio.sleep(0.2)
+            transport._noted = deliver
+            for peer, note in delayed:
+                deliver(peer, note)
+            await eventually_async(lambda: second.status().rejoining or second.rejoiner.completed)
+            assert (first.rejoiner.completed, second.rejoiner.completed) == (0, 0)
 
     asyncio.run(main())
 
