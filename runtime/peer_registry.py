@@ -158,6 +158,13 @@ class PeerRegistry:
             self._confirmed.add(node)
             self._persist()
 
+    def forget_peers(self) -> None:
+        """Forget the births of all other nodes. May raise `StorageError`."""
+        if self.known:
+            self.known.clear()
+            self._confirmed &= {self._me}
+            self._persist()
+
     # Messages and notes from peers
 
     def first(self, received: Received) -> Received:

@@ -66,6 +66,9 @@ class Rejoiner:
         self._may_be_backup = registry.promises.made
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
+        if self._get_term() < settings.config.tokens_above:
+            # The state is older than the start-over, and would tell every peer that it has lost its own.
+            registry.forget_peers()
 
     def start(self) -> None:
         """Record that the node has started, and apply the setting `tokens-above`."""

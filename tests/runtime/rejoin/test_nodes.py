@@ -150,6 +150,25 @@ def test_cluster_stops_after_too_many_losses_and_starts_over_with_higher_tokens(
     asyncio.run(main())
 
 
+def test_backup_from_before_a_start_over_rejoins_without_stopping_the_cluster(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            await settle(cluster)
+            await change_leader(cluster)
+            backup = read_files(tmp_path, "node1")
+            cluster.config["tokens-above"] = 1000
+            await restart_with(cluster, tmp_path, {name: {} for name in cluster.names})
+            await settle(cluster, above=1000)
+            await restart_with(cluster, tmp_path, {"node1": backup})
+            await asyncio.wait_for(wait_until_rejoined(cluster, "node1"), 30)
+            await settle(cluster, above=1000)
+            assert [cluster.nodes[name].rejoiner.completed for name in cluster.names] == [1, 0, 0]
+            cluster.assert_blocks_took_turns()
+
+    asyncio.run(main())
+
+
 def test_backup_that_is_about_to_be_recognized_does_not_help_a_peer_to_rejoin(tmp_path, monkeypatch):
     """The two nodes may have won a term without the third, so rejoining could repeat tokens."""
 
