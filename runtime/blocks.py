@@ -30,8 +30,8 @@ class RunningBlocks:
     def __init__(self, me: Name, replica: Replica) -> None:
         self.overruns = 0
         """The number of blocks that took longer to end than the setting `cleanup` allows."""
-        self.shutdown_seconds = MAX_EXTENSION_SECONDS
-        """For how long a node that is closing waits for its blocks, unless `cleanup` is longer."""
+        self.waits_on_close = True
+        """False if a block is closing the node, and so cannot end first."""
         self._me, self._replica = me, replica
         self._loop = asyncio.get_running_loop()
         self._blocks: set[_Block] = set()
@@ -66,9 +66,9 @@ class RunningBlocks:
     async def wait_until_ended(self) -> None:
         """Wait for the blocks of a node that is closing, for at least their cleanup time."""
         lease = self._replica.lease
-        if lease is not None and lease.terms is not None:
+        if lease is not None and lease.terms is not None and self.waits_on_close:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(max(lease.terms.cleanup, self.shutdown_seconds)):
+                async with asyncio.timeout(max(lease.terms.cleanup, MAX_EXTENSION_SECONDS)):
                     await self._none_running.wait()
 
     def _end(self, block: _Block) -> None:

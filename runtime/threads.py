@@ -128,7 +128,7 @@ class Election:
         """Stop the node, so that another one takes over as soon as the leadership blocks of this one have ended."""
         if (loop := self._loop) is not None and self._thread is not None and self._pid == os.getpid():
             if threading.get_ident() in self._threads_in_blocks and (node := self._runner.node) is not None:
-                node.blocks.shutdown_seconds = 0.0  # The caller's own block cannot end during this call.
+                node.blocks.waits_on_close = False
             with contextlib.suppress(RuntimeError):  # another thread has just closed it
                 loop.call_soon_threadsafe(self._stop.set)
             self._thread.join()

@@ -47,11 +47,13 @@ class Inquiry(msgspec.Struct, frozen=True, array_like=True, tag="lease inquiry")
 
 
 class StoredPromise(msgspec.Struct, frozen=True, array_like=True):
-    """What a node stores of its promise. The last two fields are set only while the node is closed."""
+    """What a node stores of its promise. `holder` and `seconds_left` are set only while the node is closed."""
 
     longest: float = 0.0
     holder: SessionId | None = None
     seconds_left: float | None = None
+    abandoned: tuple[SessionId, ...] = ()
+    """The sessions whose blocks outlived the node. A later run cannot see them end, so it never releases them."""
 
 
 Note = Ask | Grant | Release | Extension | Inquiry
@@ -136,7 +138,8 @@ class LeaseLayer:
         grantor = self._grantor
         if saves_promise and grantor.longest:
             seconds_left = max(0.0, grantor.until - self._owner.loop.time())
-            self._store(StoredPromise(grantor.longest, grantor.holder, seconds_left))
+            abandoned = tuple(+self._running_blocks) or self._stored.abandoned
+            self._store(StoredPromise(grantor.longest, grantor.holder, seconds_left, abandoned))
 
     def forget_promise(self, longest: float, since: float) -> None:
         """Grant nothing until `longest` seconds after `since`, when the node found that it had lost its state."""
@@ -167,7 +170,8 @@ class LeaseLayer:
                 self._grantor = machine.extend(self._grantor, session, self._owner.loop.time())
             case Inquiry(session):
                 is_own = (session.owner, session.birth) == (self._owner.me, self._world.birth())
-                if is_own and machine.may_release(session, self._session, self._running_blocks):
+                has_ended = machine.may_release(session, self._session, self._running_blocks)
+                if is_own and has_ended and session not in self._stored.abandoned:
                     self._send(sender, Release(session))
 
     def _send(self, to: int, note: Note) -> None:
@@ -302,7 +306,7 @@ class LeaseLayer:
 
     def _commit(self, grantor: Grantor) -> bool:
         """Adopt a state once its bound is on disk. Return False if the write failed."""
-        if not self._store(StoredPromise(grantor.longest)):
+        if not self._store(StoredPromise(grantor.longest, abandoned=self._stored.abandoned)):
             return False
         self._grantor = grantor
         return True

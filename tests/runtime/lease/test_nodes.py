@@ -204,10 +204,33 @@ def test_successor_waits_for_the_command_of_run(tmp_path):
     asyncio.run(main())
 
 
-def test_election_can_be_closed_from_its_own_block(tmp_path):
-    with Election(Cluster(tmp_path, 1).config, node="node1") as election, election.leadership() as leading:
+def test_standby_worker_does_not_act_while_the_block_that_closed_the_election_cleans_up(tmp_path):
+    config = Cluster(tmp_path, 1, cleanup=LONG_CLEANUP).config
+    election, standby = Election(config, node="node1"), Election(config, node="node1")
+    with election, standby, election.leadership() as leading:
         election.close()
         assert not leading.leads()
+        eventually(lambda: (node := standby._runner.node) and has_won([node], leading.token))
+        time.sleep(0.1)
+        assert standby.token() is None
+
+
+def test_next_run_does_not_release_a_block_that_outlived_a_cancelled_shutdown(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path, cleanup=LONG_CLEANUP) as cluster:
+            await cluster.start_all()
+            await eventually_async(lambda: cluster.events)
+            name, token = await cluster.wait_for_leader()
+            cluster.may_end[name] = False
+            stopping = asyncio.create_task(cluster.stop(name))
+            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
+            stopping.cancel()
+            await asyncio.wait((stopping,))
+            node = (await cluster.start(name)).node
+            await eventually_async(lambda: node.replica.counts.received["heartbeat"] > 5)
+            assert cluster.events == [("enter", token)]
+
+    asyncio.run(main())
 
 
 def test_status_says_why_the_guarantee_is_not_in_force(tmp_path):
