@@ -60,7 +60,9 @@ class Leading:
 
     def leads(self) -> bool:
         """Return whether this node is still leader right now. Call this before anything that only a leader may do."""
-        return self.token is not None and self._election.token() == self.token
+        # A lease that lapsed can be renewed with the same token, but `wait` no longer sleeps after that.
+        is_lost = self._term is not None and self._term.is_lost
+        return self.token is not None and not is_lost and self._election.token() == self.token
 
     def wait(self, seconds: float) -> bool:
         """Sleep for `seconds` or until leadership is lost, and return whether this node is still leader."""

@@ -102,6 +102,17 @@ def test_block_runs_again_if_the_lease_is_renewed_during_its_cleanup(tmp_path):
     asyncio.run(main())
 
 
+def test_thread_leaves_its_block_although_the_lapsed_lease_is_renewed(tmp_path):
+    def lapse(node):
+        node.replica.lease.until = float("-inf")
+        node.look()
+
+    with Election(Cluster(tmp_path, 1).config, node="node1") as election, election.leadership() as leading:
+        election.call(lapse)
+        assert eventually(election.token) == leading.token
+        assert not leading.wait(60)
+
+
 def crash(node):
     """Stop a node as SIGKILL would, so that it neither releases its grants nor stores its promise."""
     node.replica.lease.close()
