@@ -74,7 +74,13 @@ class Withdrawal:
 
     def _handle_task_end(self, task: asyncio.Task[Any]) -> None:
         self._watched_tasks.discard(task)
-        if self._replica.failure is None and not task.cancelled() and (error := task.exception()) is not None:
+        if self._replica.failure is not None or (task.cancelled() and task.cancelling()):
+            return
+        try:
+            error = task.exception()
+        except asyncio.CancelledError as stray:  # Nobody cancelled the task, but something that it awaited.
+            error = stray
+        if error is not None:
             self.report_exception(error)
 
     def report_exception(self, error: BaseException) -> None:

@@ -47,6 +47,28 @@ def test_node_whose_loop_has_failed_still_votes_but_does_not_lead(work, tmp_path
     assert list_logged_exceptions(caplog) == [OSError]
 
 
+@pytest.mark.parametrize("is_stray", [True, False])
+def test_cancellation_counts_as_an_exception_unless_it_was_meant_for_the_loop(is_stray, tmp_path, caplog):
+    async def work(election, entered, reply):
+        async for term in election.leadership():
+            async with term:
+                entered.set()
+                await reply
+
+    async def main():
+        async with open_cluster(tmp_path, 1, timers={"election": "1 s .. 1.1 s", "heartbeat": "30 ms"}) as cluster:
+            election = await cluster.start("node1", works=False)
+            entered, reply = asyncio.Event(), asyncio.Future()
+            task = asyncio.create_task(work(election, entered, reply))
+            await entered.wait()
+            (reply if is_stray else task).cancel()
+            await asyncio.wait((task,))
+            assert (election.node.status().failure is not None) == is_stray
+
+    asyncio.run(main())
+    assert list_logged_exceptions(caplog) == [asyncio.CancelledError] * is_stray
+
+
 def test_node_leads_again_when_the_application_asks(tmp_path):
     async def main():
         async with open_cluster(tmp_path, 1) as cluster:
