@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Callable
 from dataclasses import replace
@@ -25,6 +26,7 @@ from oneleader.runtime.rejoin.rejoiner import Rejoiner
 from oneleader.runtime.replica import Replica, Took, World
 from oneleader.runtime.rollback_detection import Ages
 from oneleader.runtime.state_file import can_rejoin
+from oneleader.runtime.step_down import CannotStepDownError
 from oneleader.runtime.storage import Storage, StorageError
 from oneleader.runtime.transport import MalformedPayloadError
 from oneleader.runtime.transport.tcp import TcpTransport
@@ -57,6 +59,10 @@ class Wiring:
         self._settings, self._process = settings, process
         self._random = random = Random(SystemRandom().getrandbits(128))
         self._probes: set[asyncio.Task[None]] = set()
+        self._heard_at: dict[int, float] = {}
+        """When each peer last sent a message to this node as the leader with `_heard_token`."""
+        self._heard_token: int | None = None
+        self._heard_since = 0.0
         me, path = settings.me, settings.config.state
         self._consistency = ConsistencyChecker(me, settings.timers, random, lambda message: log.warning("%s", message))
         run = random.getrandbits(62)
@@ -141,6 +147,34 @@ class Wiring:
         self.node.telling.leaders.record_message(sender)
         if not self.replica.received(sender, payload):
             raise MalformedPayloadError
+        if self.mode is not None and self.mode.old_peers and sender.kind == self._process.kind:
+            self._resign_without_grantors(sender, self.mode.old_peers)
+
+    def _resign_without_grantors(self, sender: Name, old_peers: set[Name]) -> None:
+        """Step down if only the answers of peers that grant nothing keep this node the leader of the spec.
+
+        A peer that hangs or is rejoining stays connected, so it does not make the node withdraw.
+        """
+        token, lease, now = self.replica.token, self.replica.lease, asyncio.get_running_loop().time()
+        if token is None or lease is None or lease.terms is None:
+            return
+        if token != self._heard_token:
+            self._heard_token, self._heard_since, self._heard_at = token, now, {}
+        if sender not in old_peers:
+            self._heard_at[sender.number] = now
+            return
+        horizon = now - 2 * lease.terms.lease
+        grantors = frozenset(number for number, at in self._heard_at.items() if at > horizon) | {self.replica.me}
+        if self._heard_since < horizon and not self.replica.is_quorum(grantors):
+            log.warning(
+                "%s cannot act as the leader, because too few of the peers that answer have the lease layer. "
+                "Upgrade %s",
+                self._settings.me,
+                ", ".join(map(str, sorted(old_peers))),
+            )
+            self._heard_token = None
+            with contextlib.suppress(CannotStepDownError):
+                self.node.resign()
 
     def _receive_own(self, sender: Name, payload: bytes) -> None:
         self.replica.received(sender, payload)

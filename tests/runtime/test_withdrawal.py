@@ -107,3 +107,20 @@ def test_blocked_event_loop_is_reported_once(tmp_path, caplog):
     asyncio.run(main())
     warnings = [record.message for record in caplog.records if record.levelno == logging.WARNING]
     assert sum("asyncio.to_thread" in message for message in warnings) == 1
+
+
+def test_leader_gives_way_to_an_old_peer_while_its_other_peer_is_connected_but_silent(tmp_path):
+    async def main():
+        async with open_cluster(tmp_path) as cluster:
+            await cluster.start_all()
+            name, token = await cluster.wait_for_leader()
+            leader = cluster.nodes[name]
+            silent, old = (node for node in cluster.nodes.values() if node is not leader)
+            await eventually_async(lambda: leader.status().exclusive.in_force)
+            old.replica.lease.close()
+            old.replica.lease = None
+            leader.mode.record_connection(old.settings.me, has_lease_layer=False)
+            silent.replica.suspend()
+            assert (await asyncio.wait_for(cluster.wait_for_leader(above=token), 30))[0] == str(old.settings.me)
+
+    asyncio.run(main())
