@@ -165,6 +165,8 @@ class CommandSupervisor:
                     tree.stop()
                     log.warning("%s lost leadership and is stopping %s", me, name)
                     ending = await self._wait_for_end(tree, lambda: True)
+                elif ending.was_stopped:
+                    log.warning("%s stopped %s, because its guardian did not hear of a renewed lease in time", me, name)
             if ending is None or ending.was_stopped:
                 return None
             log.info("%s exited with status %d", name, ending.returncode)
