@@ -60,7 +60,11 @@ def test_previous_invariant_does_not_prove_a_broken_spec(clause):
 def test_previous_invariant_does_not_skip_the_later_checks():
     spec = SPEC + "safety few: size({n in node if n.third}) <= 3\ncheck larger: 4 nodes\n"
     save_invariant(api.parse(spec), "invariant saved: (third implies second) and (second implies first)\n")
-    assert prove(spec)[:2] == ("violated", True)
+    lines = []
+    result = api.prove(api.parse(spec), sizes=[2], progress=lines.append)
+    assert result.answer == "proved"
+    assert any("previous proof" in line for line in lines)
+    assert any("few" in warning and "4 nodes" in warning for warning in result.warnings)
 
 
 def test_sizes_that_the_previous_invariant_proves_survive_a_search_that_runs_out_of_time():

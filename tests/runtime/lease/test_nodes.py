@@ -190,9 +190,8 @@ def test_successor_waits_for_a_thread_to_leave_its_block(way, tmp_path):
 
 
 def test_successor_waits_for_the_command_of_run(tmp_path):
-    script = (
-        f"cd {tmp_path}; trap 'while [ ! -e may-end ]; do sleep 0.02; done; exit' TERM; touch runs; sleep 999 & wait"
-    )
+    on_term = "while [ ! -e may-end ]; do sleep 0.02; done; exit"
+    script = f"cd {tmp_path}; trap '{on_term}' TERM; touch runs; while :; do sleep 0.02; done"
     command = Command(("sh", "-c", script), 60.0)
 
     async def main():
