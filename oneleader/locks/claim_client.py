@@ -16,7 +16,7 @@ from oneleader.locks.claims import JobClaims, SlotStatus
 from oneleader.locks.lease_client import compute_call_timeout
 from oneleader.locks.schedules import EPOCH, MILLISECOND
 from oneleader.runtime.coordination.client import Backoff, Calls
-from oneleader.runtime.coordination.records import Record
+from oneleader.runtime.coordination.records import Record, Snapshot
 from oneleader.runtime.coordination.service import RejectedError, UnavailableError
 
 log = logging.getLogger("oneleader")
@@ -40,6 +40,10 @@ class ClaimLostError(Exception):
 
 @runtime_checkable
 class TransactionLog(Protocol):
+    async def swap_while_locked(self, expected: Snapshot, text: str, witness: int) -> bool | None:
+        """Do the same as `Record.swap` if a transaction holds the advisory lock `witness`. Otherwise return None."""
+        ...
+
     async def has_committed(self, transaction: int) -> bool | None:
         """Return whether a transaction has committed, or None if it is still in progress."""
         ...
@@ -83,12 +87,18 @@ class ClaimClient(Keeper[int | SlotStatus]):
         """The token of the claim that was written last, whether or not the store has acknowledged it."""
         self._is_bound = False
 
-    async def bind_to_transaction(self, transaction: int) -> None:
-        """Make the outcome of the slot that of a transaction which is about to commit, or raise `ClaimLostError`."""
+    async def bind_to_transaction(self, transaction: int, witness: int) -> None:
+        """Make the outcome of the slot that of a transaction which is about to commit, or raise `ClaimLostError`.
+
+        The transaction must hold the advisory lock `witness`, which shows that it is still running. After a crash or a
+        failover, its ID may belong to another transaction.
+        """
         slot, token = self.request.slot, self._token
         assert token is not None
         self._is_bound = True
-        if not await self._update_with_retries(lambda claims, _: claims.bind(slot, token, transaction)):
+        if not await self._update_with_retries(
+            lambda claims, _: claims.bind(slot, token, transaction), witness=witness
+        ):
             raise ClaimLostError(f"lost the claim of {self.request}, so its transaction was rolled back")
 
     async def _keep(self) -> None:
@@ -158,11 +168,13 @@ class ClaimClient(Keeper[int | SlotStatus]):
             error = unavailable
         self.completion_error = None if self.committed else error  # any client can look up a commit
 
-    async def _update_with_retries(self, change: Change, *, until_stopped: bool = False) -> bool:
+    async def _update_with_retries(
+        self, change: Change, *, until_stopped: bool = False, witness: int | None = None
+    ) -> bool:
         deadline, backoff = time.monotonic() + self.request.timeout, Backoff()
         while True:
             try:
-                return await self._update(change)
+                return await self._update(change, witness)
             except UnavailableError as error:
                 if isinstance(error, RejectedError):
                     raise RejectedError(f"cannot record {self.request}: {error}") from None
@@ -171,7 +183,7 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 log.debug("retrying to record %s: %s", self.request, error)
             await backoff.pause()
 
-    async def _update(self, change: Change) -> bool:
+    async def _update(self, change: Change, witness: int | None = None) -> bool:
         """Apply `change` atomically. Return False if it returns None."""
         while True:
             async with self._calls.turn():
@@ -181,8 +193,16 @@ class ClaimClient(Keeper[int | SlotStatus]):
                 changed = change(settled.raise_tokens(snapshot.min_token), snapshot.now)
                 if changed is None and settled is stored:
                     return False
-                if await self.record.swap(snapshot, (changed or settled).encode()):
+                if await self._swap(snapshot, (changed or settled).encode(), witness):
                     return changed is not None
+
+    async def _swap(self, expected: Snapshot, text: str, witness: int | None) -> bool:
+        if witness is None:
+            return await self.record.swap(expected, text)
+        assert isinstance(self.record, TransactionLog)
+        if (was_swapped := await self.record.swap_while_locked(expected, text, witness)) is None:
+            raise ClaimLostError(f"the database ended the transaction of {self.request} before its commit")
+        return was_swapped
 
     async def _settle(self, claims: JobClaims) -> JobClaims:
         """Resolve the claims whose transactions have ended."""

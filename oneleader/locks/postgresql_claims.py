@@ -12,6 +12,13 @@ INSERT INTO oneleader_jobs (name, claims) VALUES (%(name)s, %(new)s) ON CONFLICT
 RETURNING {COMMIT_DURABLY}"""
 UPDATE = f"""
 UPDATE oneleader_jobs SET claims = %(new)s WHERE name = %(name)s AND claims = %(old)s RETURNING {COMMIT_DURABLY}"""
+UPDATE_WHILE_LOCKED = f"""
+WITH witness AS (SELECT NOT pg_try_advisory_xact_lock_shared(%(witness)s::bigint) AS is_locked),
+updated AS (
+    UPDATE oneleader_jobs SET claims = %(new)s FROM witness WHERE is_locked AND name = %(name)s AND claims = %(old)s
+    RETURNING {COMMIT_DURABLY}
+)
+SELECT is_locked, EXISTS (SELECT FROM updated) FROM witness"""
 # An ID from the future belongs to the cluster from which a dump was restored.
 TRANSACTION_STATUS = """
 SELECT CASE WHEN %(id)s < txid_snapshot_xmax(txid_current_snapshot()) THEN txid_status(%(id)s) END"""
@@ -31,6 +38,11 @@ class PostgresRecord:
     async def swap(self, expected: Snapshot, text: str) -> bool:
         parameters = {"old": expected.text, "new": text}
         return await self.session.fetch(UPDATE if expected.text else INSERT, parameters) is not None
+
+    async def swap_while_locked(self, expected: Snapshot, text: str, witness: int) -> bool | None:
+        row = await self.session.fetch(UPDATE_WHILE_LOCKED, {"old": expected.text, "new": text, "witness": witness})
+        assert row is not None
+        return bool(row[1]) if row[0] else None
 
     async def has_committed(self, transaction: int) -> bool | None:
         """See `TransactionLog`. One that the server no longer knows counts as committed, so no slot is repeated."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 import contextlib
 import math
 import os
+import secrets
 from collections.abc import AsyncIterator, Iterator
 from typing import Any, NoReturn
 
@@ -36,7 +37,8 @@ SELECT txid_current(), coalesce(
     current_setting('transaction_isolation') = 'read committed' AND current_setting('transaction_read_only') = 'off'
     AND to_regclass('oneleader_jobs') = %(table)s::oid AND has_table_privilege(%(table)s::oid, 'UPDATE')
     AND has_table_privilege(%(table)s::oid, 'SELECT'), false
-), set_config('idle_in_transaction_session_timeout', %(milliseconds)s, true), {COMMIT_DURABLY}"""
+), set_config('idle_in_transaction_session_timeout', %(milliseconds)s, true), {COMMIT_DURABLY},
+pg_advisory_xact_lock(%(witness)s::bigint)"""
 LOCK_ROW = "SELECT convert_to(claims, 'UTF8') FROM oneleader_jobs WHERE name = %(name)s FOR UPDATE"
 
 _connections: set[psycopg.BaseConnection[Any]] = set()
@@ -90,7 +92,7 @@ def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg
                 row = cursor.execute(LOCK_ROW, {"name": completion.name}).fetchone()
                 cursor.execute(UPDATE, completion.complete(row))
             else:
-                client.submit(lambda: client.bind_to_transaction(transaction)).get()
+                client.submit(lambda: client.bind_to_transaction(transaction, completion.witness)).get()
             base.commit(connection)
             client.committed = True
     finally:
@@ -119,7 +121,7 @@ async def complete_in_async_transaction(client: ClaimClient, token: int) -> Asyn
                 await cursor.execute(LOCK_ROW, {"name": completion.name})
                 await cursor.execute(UPDATE, completion.complete(await cursor.fetchone()))
             else:
-                await client.submit(lambda: client.bind_to_transaction(transaction)).get_async()
+                await client.submit(lambda: client.bind_to_transaction(transaction, completion.witness)).get_async()
             await base.commit(connection)
             client.committed = True
     finally:
@@ -140,6 +142,7 @@ class _Completion:
         self._request, self._token = client.request, token
         self.name = client.record.session.name
         """The name of the job's row. The job's client encoding is sure to represent only ASCII."""
+        self.witness = secrets.randbits(63)
         parameters = {"connect_timeout": max(2, math.ceil(client.request.timeout)), **client.record.session.parameters}
         self.conninfo = psycopg.conninfo.make_conninfo("", **parameters)
 
@@ -151,7 +154,8 @@ class _Completion:
             raise RuntimeError(f"the transaction of {self._request} was rolled back") from error
 
     def prepare(self, table: Row | None) -> dict[str, object]:
-        return {"table": table and table[0], "milliseconds": str(convert_to_milliseconds(self._request.ttl))}
+        milliseconds = str(convert_to_milliseconds(self._request.ttl))
+        return {"table": table and table[0], "milliseconds": milliseconds, "witness": self.witness}
 
     def complete(self, row: Row | None) -> dict[str, str]:
         stored = "" if row is None else row[0].decode()

@@ -18,6 +18,7 @@ import psycopg
 import pytest
 
 from oneleader import ClaimLostError, Lock, Once, RejectedError, UnavailableError
+from oneleader.locks.claim_client import ClaimClient
 from oneleader.runtime.coordination.postgresql import TABLE, PostgresLock
 from tests.locks.stores_support import start_python
 from tests.support.commands import run_cli
@@ -240,6 +241,27 @@ def test_serializable_database_behind_a_pooler(primary: PostgresServer) -> None:
     execute(primary.url, "ALTER DATABASE postgres SET default_transaction_isolation = serializable")
     with run_pgbouncer(primary) as pooler:
         assert_usable(f"{pooler.url}?pgbouncer=true&schema=public&connection_limit=1")
+
+
+def test_crash_before_the_commit_leaves_a_serializable_job_to_be_retried(
+    primary: PostgresServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After a crash, the server gives an ID that never reached the disk to another transaction, which commits."""
+    execute(primary.url, "ALTER DATABASE postgres SET default_transaction_isolation = serializable")
+    submit = ClaimClient.submit
+
+    def crash_and_submit(client: ClaimClient, function: Callable) -> object:
+        primary.kill()
+        primary.start()
+        for _ in range(3):
+            execute(primary.url, "SELECT txid_current()")
+        return submit(client, function)
+
+    job = exactly_once(primary.url, ttl=600)(lambda claim: claim.token)
+    with monkeypatch.context() as patch, pytest.raises(ClaimLostError):  # noqa: PT012
+        patch.setattr(ClaimClient, "submit", crash_and_submit)
+        job()
+    assert [job(), job()] == [2, None]
 
 
 def test_wrong_password_is_rejected(primary: PostgresServer) -> None:
