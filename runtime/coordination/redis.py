@@ -10,11 +10,15 @@ server that has lost its data: tokens continue above the earlier ones, unless it
 `no-appendfsync-on-rewrite no`, each grant is on disk before any client hears of it. Otherwise a server that has just
 started may have forgotten the holder. A client then waits until the server has been up for its own lease duration, and
 for that of the holder that it last saw. Meanwhile a holder that the server still remembers can renew. A forgotten
-holder loses the lock, and reserves it until it has stopped working or its lease ends.
+holder loses the lock, and reserves it until it has stopped working or its lease ends. A durable server may also have
+started without its files, so every grant is delayed until the holder has had time for that. So is the grant to a waiter
+that sees the key disappear.
 
 **Failure modes:**
 
-- A forgotten holder that cannot reach the restarted server can overlap with a new client whose lease is shorter.
+- A forgotten holder that cannot reach the restarted server can overlap with a new client whose lease is shorter,
+  or with any new client if a durable server has lost its files.
+- If the key is deleted, a new client can overlap with the holder until the holder's next renewal.
 - Redis has no quorum. A server that takes over (Sentinel, Cluster, a promoted replica) may have missed the last grants,
   and the old one may keep granting. Two clients may then consider themselves the holder for longer than a lease, and
   only the token tells them apart. Use a single server, and wait for it when it is down.
@@ -67,11 +71,19 @@ if ends <= now then holder, ends = '', 0 end
 # The server may remember a grant that is older than the latest one, or than the last one released.
 ACQUIRE = f"""{STATE}
 local lasts, given_up, seen = tonumber(ARGV[3]), tonumber(ARGV[4]), tonumber(ARGV[5])
-local wait = math.max(lasts, {round(MIN_RESTART_WAIT_SECONDS * MICROSECONDS_PER_SECOND)})
-if token < seen or token == seen and stored_end > 0 then wait = math.max(wait, tonumber(ARGV[6])) end
+local rival_lasts, has_paused, is_durable = tonumber(ARGV[6]), ARGV[7] == '1', ARGV[8] == '1'
+local pause = {round(MIN_RESTART_WAIT_SECONDS * MICROSECONDS_PER_SECOND)}
+local wait = is_durable and 0 or math.max(lasts, pause)
+if token < seen or not is_durable and token == seen and stored_end > 0 then wait = math.max(wait, rival_lasts) end
 if holder == me and (token <= given_up or token < seen) then holder, ends = '', 0 end
-if holder == '' and now < since + wait or holder ~= '' and holder ~= me then return {{0, token, ends - now}} end
-if holder == '' then token = math.max(token, seen, now - 1) + 1 end
+if holder == '' and wait > 0 and now < since + wait or holder ~= '' and holder ~= me then
+  return {{0, token, ends - now}}
+end
+if holder == '' then
+  if token < seen and rival_lasts > 0 and not has_paused then return {{2, pause}} end
+  if since <= now and now < since + pause then return {{2, since + pause - now}} end
+  token = math.max(token, seen, now - 1) + 1
+end
 ends = math.max(ends, now + lasts)
 redis.call('HSET', KEYS[1], 'holder', me, 'token', token, 'until', ends)
 return {{1, token, ends}}
@@ -133,18 +145,25 @@ class RedisLock:
 
     async def acquire(self, time_to_live: float) -> Grant | None:
         validate_time_to_live(time_to_live)
-        async with self._calls.turn():
-            return await self._acquire(time_to_live, self._run)
+        has_paused = False
+        while True:
+            async with self._calls.turn():
+                outcome = await self._acquire(time_to_live, self._run, has_paused=has_paused)
+            if not isinstance(outcome, float):
+                return outcome
+            await asyncio.sleep(outcome)  # a refusal would tell a client that tries once that the lock is held
+            has_paused = True
 
     def acquire_blocking(self, time_to_live: float, loop: asyncio.AbstractEventLoop) -> Grant | None:
         """Acquire in the calling thread, before the client is used in `loop`. Return None if that fails in any way."""
         if (server := self._server.borrow(loop)) is not None:
             with suppress(UnavailableError):
-                return run_blocking(
+                outcome = run_blocking(
                     self._acquire(
                         time_to_live, lambda script, *rest: server.evaluate_blocking(script, self._key, self._me, *rest)
                     )
                 )
+                return None if isinstance(outcome, float) else outcome
         return None
 
     def release_blocking(self, loop: asyncio.AbstractEventLoop) -> bool:
@@ -187,9 +206,14 @@ class RedisLock:
         self._calls.end()
         self._server.release()
 
-    async def _acquire(self, time_to_live: float, run: Callable[..., Awaitable[Reply]]) -> Grant | None:
+    async def _acquire(
+        self, time_to_live: float, run: Callable[..., Awaitable[Reply]], *, has_paused: bool = False
+    ) -> Grant | float | None:
+        """Ask once. A number is the seconds to leave to a forgotten holder before asking again."""
         self._ttl_us = max(1, round(time_to_live * MICROSECONDS_PER_SECOND))
-        match await run(ACQUIRE, self._ttl_us, self._released, self._highest_token, self._rival_ttl_us):
+        match await run(
+            ACQUIRE, self._ttl_us, self._released, self._highest_token, self._rival_ttl_us, int(has_paused)
+        ):
             case [1, int(token), int(ends)]:
                 self._granted = self._highest_token = token
                 self._ends_us, self._rival_ttl_us = ends, 0
@@ -198,6 +222,8 @@ class RedisLock:
                 seen = max((self._highest_token, self._rival_ttl_us), (token, max(0, left)))
                 self._highest_token, self._rival_ttl_us = seen
                 return None
+            case [2, int(pause)]:
+                return pause / MICROSECONDS_PER_SECOND
             case other:
                 raise UnavailableError(f"unexpected reply from Redis: {other}")
 

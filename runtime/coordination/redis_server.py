@@ -71,10 +71,12 @@ class _Request:
 class _Inspected:
     connection: Connection
     started_at: int
-    """The time, in microseconds on the server's clock, before which it may have lost data. 0 if it is durable."""
+    """The time, in microseconds on the server's clock, before which it may have lost data."""
+    is_durable: bool
 
     def send(self, request: _Request) -> None:
-        self.connection.send("EVAL", request.script, 1, request.key, self.started_at, *request.arguments)
+        arguments = self.started_at, *request.arguments, int(self.is_durable)
+        self.connection.send("EVAL", request.script, 1, request.key, *arguments)
 
     def close(self) -> None:
         self.connection.close()
@@ -99,7 +101,7 @@ class Server:
         return Handle(endpoint, lambda: cls(endpoint))
 
     async def evaluate(self, script: str, key: str, *arguments: str | int) -> Reply:
-        """Run an idempotent script. Its first argument is the time before which the server may have lost data."""
+        """Run an idempotent script. `arguments` come between the server's start time and 1 if it is durable, or 0."""
         request = _Request(script, key, arguments)
         self._unsent[request] = None
         try:
@@ -191,10 +193,9 @@ class Server:
                 raise RejectedError(f"{server}: {EVICTS}")
             if self._endpoint.database:
                 await connection.ask("SELECT", self._endpoint.database)
-            if await _is_durable(connection):
-                return _Inspected(connection, 0)
-            _warn_once_about_persistence(server)
-            return _Inspected(connection, await _estimate_start_time(connection, info))
+            if not (is_durable := await _is_durable(connection)):
+                _warn_once_about_persistence(server)
+            return _Inspected(connection, await _estimate_start_time(connection, info), is_durable)
         except BaseException:
             connection.close()
             raise
@@ -263,8 +264,8 @@ async def _estimate_start_time(connection: Connection, info: dict[str, str]) -> 
     """Return an upper bound on the server's start time, in microseconds on its own clock."""
     match await connection.ask("TIME"):
         case [str(seconds), str(rest)]:
-            uptime = max(0, int(info.get("uptime_in_seconds", 0)) - 1)  # the first second may be partial
-            return (int(seconds) - uptime) * MICROSECONDS_PER_SECOND + int(rest)
+            first_second = int(seconds) - int(info.get("uptime_in_seconds", 0))  # a difference of whole seconds
+            return min((first_second + 1) * MICROSECONDS_PER_SECOND, int(seconds) * MICROSECONDS_PER_SECOND + int(rest))
         case other:
             raise UnavailableError(f"unexpected reply to TIME from Redis: {other}")
 

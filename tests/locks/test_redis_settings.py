@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -15,6 +15,7 @@ import redis
 from bench.servers import RedisServer, Server
 from oneleader import Lock, LockLostError, Once, RejectedError
 from oneleader.runtime.coordination.addresses import service_at
+from oneleader.runtime.coordination.redis import MAX_RENEWAL_INTERVAL_SECONDS, MIN_RESTART_WAIT_SECONDS, RedisLock
 from tests.runtime.coordination.servers import started
 from tests.runtime.coordination.worlds import answered, closing, granted_in_time
 from tests.runtime.transport.certificates import authority
@@ -121,6 +122,37 @@ def test_short_blocks_need_no_background_task_and_long_ones_are_renewed(server: 
             assert not lease.wait(600)
 
 
+@pytest.mark.parametrize("is_direct", [True, False])
+def test_grant_counts_from_its_request_on_both_paths(
+    server: Server, monkeypatch: pytest.MonkeyPatch, is_direct: bool
+) -> None:
+    """Hold the direct path to the spec's `reset deadline since asked`, as the generated client follows it."""
+    acquire, sent_at = RedisLock._acquire, []
+
+    async def acquire_slowly(*args, **kwargs):
+        sent_at.append(time.monotonic())
+        grant = await acquire(*args, **kwargs)
+        time.sleep(0.05)  # the direct path has no event loop
+        return grant
+
+    async def never_answer(*_):
+        await asyncio.Event().wait()
+
+    def check_deadline() -> bool:
+        sent_at.clear()
+        began_at = time.monotonic()
+        with Lock(url, "a", ttl=1000) as lease:
+            assert began_at - 0.01 <= lease.read_deadline() - 700 <= sent_at[-1] + 0.01
+            return (lease._client._first_grant is not None) == is_direct
+
+    with Lock(url := f"redis://{server.hosts}", "keeps the connections open", ttl="1h"):
+        monkeypatch.setattr(RedisLock, "_acquire", acquire_slowly)
+        monkeypatch.setattr(RedisLock, "renew", never_answer)
+        if not is_direct:
+            monkeypatch.setattr(RedisLock, "acquire_blocking", lambda *_: None)
+        eventually(check_deadline)
+
+
 @pytest.mark.parametrize("fault", ["stolen", "paused"])
 def test_direct_grant_is_lost_without_a_renewal(server: Server, client: redis.Redis, fault: str) -> None:
     url = f"redis://{server.hosts}"
@@ -147,14 +179,42 @@ def test_forgotten_holder_keeps_others_out_until_its_block_ends(server: Server) 
         assert successor.token > lease.token
 
 
-def test_waiter_waits_for_the_ttl_of_a_holder_that_is_cut_off(server: Server) -> None:
+def lose_files(server: Server) -> None:
+    server.kill()
+    (server.folder / "appendonlydir").rename(server.folder / "lost")
+    server.start()
+
+
+@pytest.mark.parametrize("loss", ["files", "flush"])
+def test_holder_gets_time_to_notice_that_a_durable_server_has_lost_data(
+    server: Server, client: redis.Redis, loss: str
+) -> None:
+    async def scenario() -> None:
+        holder, rival = (service_at(f"redis://{server.hosts}", "test", 5, None, lock="a") for _ in range(2))
+        async with closing(holder, rival):
+            await granted_in_time(holder, 4)
+            while loss == "flush" and client.info()["uptime_in_seconds"] < 6:  # so that its start explains no wait
+                await asyncio.sleep(0.1)
+            if loss == "flush":
+                await granted_in_time(holder, 4)
+                assert await rival.acquire(60) is None
+            lost_at = time.monotonic()
+            client.flushall() if loss == "flush" else lose_files(server)
+            await granted_in_time(rival, 60)
+            assert time.monotonic() - lost_at >= MIN_RESTART_WAIT_SECONDS > MAX_RENEWAL_INTERVAL_SECONDS
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.parametrize("forget", [forget_everything, lose_files])
+def test_waiter_waits_for_the_ttl_of_a_holder_that_is_cut_off(server: Server, forget: Callable[[Server], None]) -> None:
     async def scenario() -> None:
         holder, waiter = (service_at(f"redis://{server.hosts}", "test", 5, None, lock="a") for _ in range(2))
         async with closing(holder, waiter):
+            grant = await granted_in_time(holder, 4)
             asked_at = time.monotonic()
-            await granted_in_time(holder, 4)
-            assert await answered(lambda: waiter.acquire(0.5)) is None
-            forget_everything(server)
+            assert await holder.renew(grant.token) and await answered(lambda: waiter.acquire(0.5)) is None
+            forget(server)
             await granted_in_time(waiter, 0.5)
             assert time.monotonic() - asked_at >= 4
 
