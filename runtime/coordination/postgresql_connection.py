@@ -132,13 +132,19 @@ def _close_unused(attempt: asyncio.Task[Connection]) -> None:
 async def _connect_to_host(parameters: Mapping[str, Any]) -> Connection:
     # The server converts from UTF-8. Its own encoding may be SQL_ASCII, for which psycopg returns bytes.
     own = {"fallback_application_name": "oneleader", **parameters, "client_encoding": "UTF8"}
+    conninfo = ""
     try:
         raw = await psycopg.AsyncConnection.connect(
-            psycopg.conninfo.make_conninfo("", **own),
+            conninfo := psycopg.conninfo.make_conninfo("", **own),
             autocommit=True,
             prepare_threshold=None,
             cursor_factory=psycopg.AsyncClientCursor,  # only the simple protocol allows several statements
         )
     except psycopg.Error as error:
-        raise convert_error(error) from None
+        failure = convert_error(error)
+        if not isinstance(failure, RejectedError) and error.pgconn is not None:
+            from oneleader.runtime.coordination.postgresql_login import find_login_state  # it needs psycopg
+
+            failure = convert_error(error, await find_login_state(conninfo))
+        raise failure from None
     return Connection(raw, parameters)

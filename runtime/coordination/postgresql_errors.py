@@ -20,14 +20,14 @@ PERMANENT_CONNECTION_ERRORS = re.compile(
     r"|definition of service",
     re.IGNORECASE,
 )
-"""libpq reports no SQLSTATE for a failed connection, so only the message tells the cause."""
+"""The messages of libpq and of poolers, and the server's English ones. A failed connection has no SQLSTATE."""
 
 
-def convert_error(error: psycopg.Error) -> UnavailableError:
+def convert_error(error: psycopg.Error, login_state: str | None = None) -> UnavailableError:
     """Return `error` with the server's message, as a `RejectedError` if a retry would fail in the same way."""
     message = error.diag.message_primary or " ".join(str(error).split())
-    if error.sqlstate is None:
+    if (state := error.sqlstate or login_state) is None:
         is_permanent = PERMANENT_CONNECTION_ERRORS.search(message) is not None
     else:
-        is_permanent = error.sqlstate.startswith(PERMANENT_STATES)
+        is_permanent = state.startswith(PERMANENT_STATES)
     return (RejectedError if is_permanent else UnavailableError)(f"PostgreSQL: {message}")

@@ -272,6 +272,26 @@ def test_wrong_password_is_rejected(primary: PostgresServer) -> None:
         pytest.fail("logged in")
 
 
+@pytest.mark.parametrize(
+    ("state", "is_permanent"), [("28P01", True), ("3D000", True), ("53300", False), ("57P03", False)]
+)
+def test_login_error_is_classified_in_any_language(state: str, is_permanent: bool) -> None:
+    async def refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.read(4096)
+        fields = f"SВАЖНО\0VFATAL\0C{state}\0Mотказ\0\0".encode()  # noqa: RUF001
+        writer.write(b"E" + (len(fields) + 4).to_bytes(4) + fields)
+        writer.close()
+
+    async def scenario() -> None:
+        async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server:
+            url = f"postgresql://127.0.0.1:{server.sockets[0].getsockname()[1]}/a?sslmode=disable&gssencmode=disable"
+            with pytest.raises(UnavailableError, match="отказ") as error:
+                await PostgresLock(url, "a", timeout=60).acquire(1)
+        assert isinstance(error.value, RejectedError) == is_permanent
+
+    asyncio.run(scenario())
+
+
 def test_silent_host_and_standby_are_passed_over(primary: PostgresServer) -> None:
     standby = PostgresServer(primary.folder / "standby")
     backup = f"mkdir standby && pg_basebackup -N -c fast -R -d {primary.url} -D standby/data"
