@@ -206,6 +206,8 @@ class Guardian:
         if number == signal.SIGTERM:
             self._is_terminated = True
             self._signal_all(number)
+            if not self._is_suspended:  # a stopped process could not use its grace period
+                self._signal_all(signal.SIGCONT)
         elif not self._shares_group:
             send_signal([-self._pid], number)
         elif not _was_sent_by_terminal(number):

@@ -73,6 +73,13 @@ def test_descendant_gets_the_grace_period_after_its_wrapper_has_ended(cause: str
     assert (tmp_path / "cleaned").exists()
 
 
+def test_stopped_descendant_gets_the_grace_period(tmp_path: Path) -> None:
+    with start_tree("trap 'exit 7' TERM; echo $$; kill -STOP $$; exit 1", 600, tmp_path) as (tree, pid):
+        eventually(lambda: ") T " in Path(f"/proc/{pid}/stat").read_text())
+        tree.stop()
+        assert eventually(tree.poll) == Ending(7, True)
+
+
 @pytest.mark.slow
 def test_command_ends_with_the_lease_of_a_paused_supervisor(file_url: str) -> None:
     with start_python(*RUN, file_url, "--ttl", "2s", "--", "sh", "-c", STUBBORN) as process:
