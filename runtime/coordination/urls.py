@@ -60,6 +60,7 @@ _SET_LOCK = 'set lock = "NAME"'
 _DATABASE = re.compile(r"[0-9]{1,9}")
 _LIBPQ_HOST = re.compile(r"(\[[^]]+\]|[^:]*)(:[0-9]{1,5})?")
 _MISPLACED_PASSWORD = re.compile(r"(password|pwd)\s*=", re.IGNORECASE)
+_NESTED_LOGIN = re.compile(r"://[^:/]*:.*@")
 _SECRET_NAME = re.compile(r"pass|pwd|secret|auth|_key$", re.IGNORECASE)
 _UNESCAPED_AT = "invalid URL with an `@` after the host: percent-encode `/`, `?`, `#` and `@` in the user and password"
 _DNS_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
@@ -282,8 +283,11 @@ def _reject_misplaced_password(parts: SplitResult, hosts: tuple[str, ...], optio
     if parts.scheme in (*POSTGRESQL, "unix") and "@" in parts.path:
         raise CoordinationUrlError(_UNESCAPED_AT)
     values = [value for name, value in options.items() if name not in ("password", *LIBPQ_SECRETS)]
-    if parts.scheme != "file" and any(map(_MISPLACED_PASSWORD.search, (*hosts, parts.path, *values))):
+    texts = [] if parts.scheme == "file" else [*map(unquote, (*hosts, parts.path)), *values]
+    if any(map(_MISPLACED_PASSWORD.search, texts)):
         raise CoordinationUrlError("`password=` is inside another part of the URL; check the `?` and `&` before it")
+    if any(map(_NESTED_LOGIN.search, texts)):
+        raise CoordinationUrlError("a URL with a password is inside another part of the URL; pass that URL by itself")
 
 
 def _reject_without_lock(scheme: str, path: str, has_credentials: bool, options: Mapping[str, str]) -> None:
