@@ -153,8 +153,12 @@ class Guardian:
         if not data:  # the supervisor has died, and its successor may start at any moment
             self._is_orphaned, self._kill_at = True, 0.0
         *lines, self._received = (self._received + data).split(b"\n")
-        for line in lines:
-            self._handle(json.loads(line))
+        messages = [json.loads(line) for line in lines]
+        if messages and messages[0][0] == "start" and ["stop"] not in messages:
+            # Starting this process can take longer than the first deadline.
+            messages[0][-1] = [message[-1] for message in messages if message[0] in ("start", "extend")][-1]
+        for message in messages:
+            self._handle(message)
 
     def _handle(self, message: list[Any]) -> None:
         match message:

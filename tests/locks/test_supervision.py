@@ -9,12 +9,14 @@ import shlex
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from oneleader import Lock, Once
+from oneleader.runtime import guardian
 from oneleader.runtime.process_tree import Command, Ending, ProcessTree
 from tests.locks.stores_support import ENVIRONMENT, start_python
 from tests.support.commands import run_cli
@@ -71,6 +73,24 @@ def test_descendant_gets_the_grace_period_after_its_wrapper_has_ended(cause: str
         {"stop": tree.stop, "signal": lambda: tree.forward(15), "exit": lambda: os.kill(wrapper, 15)}[cause]()
         assert eventually(tree.poll) == Ending(-signal.SIGTERM, cause == "stop")
     assert (tmp_path / "cleaned").exists()
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_slow_guardian_follows_the_latest_deadline(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_stopped: bool
+) -> None:
+    ready, script, started = tmp_path / "ready", tmp_path / "slow_guardian.py", tmp_path / "started"
+    script.write_text(
+        f"import os, runpy, time\nwhile not os.path.exists({str(ready)!r}): time.sleep(0.01)\n"
+        f"runpy.run_path({guardian.__file__!r}, run_name='__main__')\n"
+    )
+    monkeypatch.setattr(guardian, "__file__", str(script))
+    with contextlib.closing(ProcessTree(Command(("touch", str(started)), 600), {}, time.monotonic())) as tree:
+        tree.extend(time.monotonic() + 600)
+        if is_stopped:
+            tree.stop()
+        ready.touch()
+        assert (eventually(tree.poll).was_stopped, started.exists()) == (is_stopped, not is_stopped)
 
 
 def test_stopped_descendant_gets_the_grace_period(tmp_path: Path) -> None:
