@@ -336,6 +336,11 @@ def _add_credentials(scheme: str, credentials: str, options: dict[str, str]) -> 
         alternative = "?token-file=FILE" if "token-file" in SCHEMES[scheme].options else "a certificate in [tls]"
         raise CoordinationUrlError(f"{scheme}:// takes no user or password; use {alternative}")
     user, _, password = credentials.partition(":")
+    if ":" in unquote(user) and not password and not options.keys() & {"password", "password-file"}:
+        # The whole of USER:PASSWORD was probably encoded, and the server would quote it as an unknown user.
+        raise CoordinationUrlError(
+            "do not percent-encode the `:` after the user; if it is part of the name, use ?user="
+        )
     if user == "default" and not password and scheme in (*_REDIS, "unix") and not options.keys() & set(_LOGIN):
         return  # Redis logs every new connection in as this user
     for name, value in (("user", user), ("password", password)):

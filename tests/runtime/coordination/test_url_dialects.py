@@ -74,6 +74,7 @@ def test_redis_url_equals_its_standard_form(url: str, standard: str) -> None:
         ("host=127.0.0.1 port=1 password=a hunter2", "quotes"),
         ("host=127.0.0.1 port=1 dbname=postgresql://me:hunter2@127.0.0.1:1/app", "by itself"),
         ("postgresql://127.0.0.1:1/app%3Fpassword%3Dhunter2", "`&`"),
+        ("postgresql://me%3Ahunter2@127.0.0.1:1/app", "percent-encode the `:`"),
         ("Host=127.0.0.1;Password=hunter2", ".NET"),
     ],
 )
