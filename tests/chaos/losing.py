@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 import time
 from dataclasses import dataclass, field
@@ -69,6 +70,7 @@ class Losing(World):
             return False
         for path in (self.disks.state(node), journal_path(self.disks.state(node))):
             path.unlink(missing_ok=True)
+        self._finish_loss(node, "wiped")
         return True
 
     async def _take_backup(self) -> bool:
@@ -87,4 +89,15 @@ class Losing(World):
         _, database, journal = self.backups.pop(node)
         self.disks.state(node).write_bytes(database)
         journal_path(self.disks.state(node)).write_bytes(journal)
+        self._finish_loss(node, "restored")
         return True
+
+    def _finish_loss(self, node: int, event: str) -> None:
+        """Sync the changed files. If the disk were pulled first, they would be damaged instead of old or missing."""
+        state = self.disks.state(node)
+        for path in (state, journal_path(state), state.parent):
+            if path.exists():
+                descriptor = os.open(path, os.O_RDONLY)
+                os.fsync(descriptor)
+                os.close(descriptor)
+        self._report(node, event)
