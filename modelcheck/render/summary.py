@@ -50,6 +50,7 @@ CELLS = {
     Result.HOLDS: "holds",
 }
 """The text of each result. If several searches share a cell, the first result in this order is shown."""
+NOT_CHECKED = "-"
 MIN_LABEL_COLUMNS = 40
 """A description is wrapped so that the table fits on a line, but never to fewer columns than this."""
 
@@ -192,7 +193,7 @@ def _wrap_label(protocol: Protocol, result: PropertyResult, is_named: bool, room
 
 def _format_cell(name: str, explorations: list[Exploration]) -> str:
     results = {entry.result for search in explorations for entry in search.properties if entry.name == name}
-    return next((text for result, text in CELLS.items() if result in results), "-")
+    return next((text for result, text in CELLS.items() if result in results), NOT_CHECKED)
 
 
 def _list_assumptions(columns: dict[Column, list[Exploration]]) -> Iterator[str]:
@@ -297,6 +298,9 @@ def _list_gaps(verdicts: Sequence[Verdict], explorations: list[Exploration]) -> 
     if violated and _find_properties(explorations, Result.UNDECIDED) - violated:
         yield "properties marked unknown: the search stops at the first violation"
     checked = {result.name for exploration in explorations for result in exploration.properties}
+    columns = _group_by_column(verdicts).values()
+    if any(_format_cell(name, searches) == NOT_CHECKED for name in checked for searches in columns):
+        yield f'properties marked "{NOT_CHECKED}": they were not checked in that column'
     if unchecked := [name for verdict in verdicts for name in verdict.not_decided if name not in checked]:
         properties = format_property_list(verdicts[0].protocol, dict.fromkeys(unchecked))
         yield f"properties that were not checked: {properties}"

@@ -96,6 +96,17 @@ def test_check_explains_a_sanity_check_that_only_some_models_reach(counter: Path
     assert (result.returncode, note in result.stdout) == (HOLDS, True)
 
 
+def test_check_discloses_a_property_that_only_some_models_check(tmp_path: Path) -> None:
+    spec = tmp_path / "alarm.elect"
+    spec.write_text(TIMED.replace("recovers rings within 5 s", "stays rings"), encoding="utf-8")
+    gap = 'properties marked "-"'
+    assert gap not in run_cli("check", spec, "--within", "2, 3 nodes").stdout
+    result = run_cli("check", spec, "--within", "3, 4 nodes")
+    assert result.returncode == HOLDS
+    assert "rings holds -" in unwrap(result.stdout)
+    assert gap in result.stdout.partition("Not covered:")[2]
+
+
 def test_check_explains_timers_with_their_comments(tmp_path: Path) -> None:
     spec = tmp_path / "alarm.elect"
     spec.write_text(re.sub(r"timer (\w+):.*", r"\g<0>  # time until it rings", TIMED), encoding="utf-8")
