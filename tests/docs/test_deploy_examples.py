@@ -1,16 +1,13 @@
 """The programs and settings in the deployment guide."""
 
 import asyncio
-import contextlib
 import os
 import socket
 import subprocess
 import sys
 
 import pytest
-from fastapi import FastAPI
 
-import oneleader
 from oneleader import Election
 from tests.docs.markdown import blocks
 from tests.paths import ROOT
@@ -46,7 +43,7 @@ def test_fastapi_recipe_survives_an_exception_in_the_block(tmp_path, monkeypatch
             raise OSError("the database is down")
         await asyncio.Event().wait()
 
-    names = {"asyncio": asyncio, "contextlib": contextlib, "oneleader": oneleader, "FastAPI": FastAPI, "work": work}
+    names = {"work": work}
     exec(FILES["app.py"], names)
 
     async def serve(app):
