@@ -66,8 +66,10 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
     terms = [variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0]
     votes = [variable.name for variable in durable if variable.type == OptionType(ProcessType(leader.kind))]
     term = find_token_variable(protocol)
-    if term not in terms or len(votes) != 1:
-        raise UnmetError("the token is a durable term that starts at 0, and one durable variable holds the vote")
+    if term not in terms:
+        raise UnmetError("the token is a durable term that starts at 0")
+    if len(votes) != 1:
+        raise UnmetError("exactly one durable variable holds the vote")
     if (leading := _match_role_test(_expand(protocol, leader.condition))) is not None:
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))

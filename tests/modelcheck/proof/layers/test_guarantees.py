@@ -80,6 +80,11 @@ def test_spec_that_rejoining_cannot_rebuild_may_not_rejoin(old, new):
     assert list_unmet("production", old, new)[REJOIN]
 
 
+def test_vote_that_is_not_durable_is_not_blamed_on_the_term():
+    unmet = list_unmet("production", "durable voted_for", "voted_for")[REJOIN]
+    assert ("vote" in unmet, "term" in unmet) == (True, False)
+
+
 def test_spec_that_handles_lost_disks_itself_gets_no_guarantee():
     unmet = list_unmet("production", QUORUM, "faults: restart, disk loss\n")
     assert ["disk loss" in unmet[guarantee] for guarantee in Guarantee] == [True, True]
