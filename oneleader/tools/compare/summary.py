@@ -85,7 +85,7 @@ def format_tolerance(comparison: Comparison) -> Iterator[str]:
         tolerance,
     )
     if comparison.placements:
-        yield format_row("zones that can be down", lambda column: _count_zones(column, _describe_loss), tolerance)
+        yield format_row("one zone can be down", lambda column: _count_zones(column, _describe_loss), tolerance)
         yield format_row("  or cut off", lambda column: _count_zones(column, _describe_isolation), tolerance)
         uptime += f", {100 * comparison.placements[0].layout.uptime:.10g} % per zone"
     safety = describe_evidence(lambda size: size.proof.status == PROVED)
@@ -153,7 +153,10 @@ def _count_zones(column: Column, describe: Callable[[Zone], str]) -> str:
     outcomes = [describe(zone) for zone in column.zones]
     if not outcomes:
         return NOTHING
-    return "unknown" if "unknown" in outcomes else f"{outcomes.count(TOLERATED)} of {len(outcomes)}"
+    if "unknown" in outcomes:
+        return "unknown"
+    tolerated = outcomes.count(TOLERATED)
+    return f"{'any' if tolerated == len(outcomes) else tolerated} of {len(outcomes)}"
 
 
 def _group_faults(zone: Zone) -> dict[str, str]:
