@@ -110,7 +110,8 @@ class LeaderAnnouncer:
         if problems := [f"{peer}: {trouble}" for peer, trouble in troubles.items() if trouble is not None]:
             return "; ".join(problems)
         return (
-            "this node is connected to all of its peers; check that they can reach each other and use the same timers"
+            "this node is connected to all of its peers; check that they can reach each other and use the same timers, "
+            "and look for `failure` and `rejoining` in their /status"
         )
 
     def _send_note(self, note: msgspec.Struct) -> None:

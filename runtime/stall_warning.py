@@ -12,10 +12,14 @@ from oneleader.runtime.time_format import format_duration
 log = logging.getLogger("oneleader")
 
 WARNING_INTERVAL_SECONDS = 60.0
+LONGER_STALL_FACTOR = 3
 
 
 class StallWarning:
-    """Counts the stalls of a node's event loop that last at least half of its lease, and logs one per minute."""
+    """Counts the stalls of a node's event loop that last at least half of its lease, and logs some of them.
+
+    A warning is repeated after a minute, or sooner for a stall that is much longer than the last reported one.
+    """
 
     def __init__(self, me: Name, process: Process[Any, Any]) -> None:
         self.count = 0
@@ -23,14 +27,16 @@ class StallWarning:
         timer = process.until if process.confirmation is None else process.confirmation.within
         self._timeout = float("inf") if timer is None else process.timers[timer].shortest
         self._warned_at = float("-inf")
+        self._warned_seconds = 0.0
 
     def record_delay(self, seconds: float) -> None:
         """Record that the loop ran a timer `seconds` late."""
         if seconds < self._timeout / 2:
             return
         self.count += 1
-        if (now := time.monotonic()) - self._warned_at >= WARNING_INTERVAL_SECONDS:
-            self._warned_at = now
+        now = time.monotonic()
+        if now - self._warned_at >= WARNING_INTERVAL_SECONDS or seconds >= LONGER_STALL_FACTOR * self._warned_seconds:
+            self._warned_at, self._warned_seconds = now, seconds
             log.warning(
                 "the event loop of %s was blocked for at least %s, and a leader that is silent for %s is replaced. "
                 "Move blocking calls to a thread with `asyncio.to_thread`, or use `Election`, which runs the node in "

@@ -15,6 +15,9 @@ from oneleader.runtime.replica import Replica
 
 log = logging.getLogger("oneleader")
 
+WARNING_DELAY_SECONDS = 1.0
+"""An application that catches the exception asks to lead again sooner than this."""
+
 
 class Cause(Enum):
     """Why a node has withdrawn."""
@@ -41,11 +44,15 @@ class Withdrawal:
         return next(iter(self._reasons.values()), None)
 
     def begin(self, cause: Cause, reason: str) -> None:
-        """Withdraw, and log the reason."""
+        """Withdraw, and log the reason if that lasts."""
         if cause not in self._reasons:
             self._reasons[cause] = f"{self._me} stays out of leadership, because {reason}"
-            log.warning("%s", self._reasons[cause])
+            asyncio.get_running_loop().call_later(WARNING_DELAY_SECONDS, self._warn, cause)
             self._apply()
+
+    def _warn(self, cause: Cause) -> None:
+        if cause in self._reasons and self._replica.failure is None:
+            log.warning("%s", self._reasons[cause])
 
     def end(self, cause: Cause) -> None:
         """Campaign again, unless there is another cause."""

@@ -82,7 +82,7 @@ class Rejoiner:
         if self._state.progress is not None or self._replica.failure is not None:
             return
         me, path = self._settings.me, self._settings.config.state
-        cause = "was lost" if witness == me else f"is not the latest state that {witness} remembers"
+        cause = "was lost" if witness == me else f"is new or old: {witness} remembers another state"
         log.warning("%s is rejoining the cluster, because %s %s", me, path, cause)
         self._began_at = self._loop.time()
         self._warn_at = self._began_at + FIRST_WARNING_SECONDS
@@ -155,7 +155,9 @@ class Rejoiner:
             self.completed += 1
             self._vouches_from = self._loop.time()
             elapsed = format_duration(self._loop.time() - self._began_at)
-            log.info("%s has rejoined the cluster after %s, in term %d", self._settings.me, elapsed, self._get_term())
+            log.warning(
+                "%s has rejoined the cluster after %s, in term %d", self._settings.me, elapsed, self._get_term()
+            )
 
     def _abstain(self, term: int) -> None:
         term = max(term, self._settings.config.tokens_above)

@@ -7,6 +7,9 @@ import time
 import pytest
 
 from oneleader import Election
+from oneleader.generated.production.node import PROCESS
+from oneleader.runtime.process import Name
+from oneleader.runtime.stall_warning import StallWarning
 from tests.runtime.lease.cluster_support import Cluster, open_cluster
 from tests.support.waiting import eventually, eventually_async
 
@@ -95,7 +98,7 @@ def test_exception_in_a_thread_withdraws_the_node(tmp_path, caplog):
     assert list_logged_exceptions(caplog) == [KeyError]
 
 
-def test_blocked_event_loop_is_reported_once(tmp_path, caplog):
+def test_blocked_event_loop_is_reported(tmp_path, caplog):
     async def main():
         async with open_cluster(tmp_path, 1) as cluster:
             await cluster.start_all()
@@ -106,7 +109,7 @@ def test_blocked_event_loop_is_reported_once(tmp_path, caplog):
 
     asyncio.run(main())
     warnings = [record.message for record in caplog.records if record.levelno == logging.WARNING]
-    assert sum("asyncio.to_thread" in message for message in warnings) == 1
+    assert sum("asyncio.to_thread" in message for message in warnings) >= 1
 
 
 def test_leader_gives_way_to_an_old_peer_while_its_other_peer_is_connected_but_silent(tmp_path):
@@ -124,3 +127,10 @@ def test_leader_gives_way_to_an_old_peer_while_its_other_peer_is_connected_but_s
             assert (await asyncio.wait_for(cluster.wait_for_leader(above=token), 30))[0] == str(old.settings.me)
 
     asyncio.run(main())
+
+
+def test_stall_is_reported_again_only_if_it_is_much_longer(caplog):
+    stalls = StallWarning(Name("node", 0), PROCESS)
+    for seconds in (0.1, 0.2, 0.3, 3.0, 3.0):
+        stalls.record_delay(seconds)
+    assert (stalls.count, len(caplog.records)) == (4, 2)
