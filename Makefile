@@ -94,7 +94,7 @@ coverage: $(DEV) | $(LINKS) ## measure the line coverage of `make test`, includi
 	$(BIN)/coverage combine --quiet
 	$(BIN)/coverage report
 
-chaos: $(DEV) ## inject faults into real nodes for an hour; CHAOS='--nodes 5 --members' also changes members and spec
+chaos: $(DEV) ## inject faults into real nodes for an hour; CHAOS='--nodes 5' takes --members or --lose-disks too
 	$(BIN)/python -m tests.chaos --seconds 3600 $(CHAOS)
 
 lint: $(DEV) | $(LINKS) ## check style, types and import rules

@@ -101,21 +101,25 @@ async def transfer_at_random(node: Node) -> None:
 async def serve(node: Node, connection: sqlite3.Connection) -> None:
     name = str(node.settings.me)
     late: set[asyncio.Task[None]] = set()
-    async for term in node.leadership():
-        async with term as token:
-            entered_at = time.monotonic()
-            if node.token() == token:  # Otherwise, the process was paused before it read the clock.
-                report("entered", entered_at, token)
-            try:
-                while True:
-                    write(connection, token, name)
-                    await asyncio.sleep(PERIOD)
-            finally:
-                await asyncio.sleep(random.uniform(0.0, MAX_CLEANUP_SECONDS))
-                report("exited", time.monotonic())
-        task = asyncio.create_task(_too_late(connection, term.token, name))
-        late.add(task)
-        task.add_done_callback(late.discard)
+    try:
+        async for term in node.leadership():
+            async with term as token:
+                entered_at = time.monotonic()
+                if node.token() == token:  # Otherwise, the process was paused before it read the clock.
+                    report("entered", entered_at, token)
+                try:
+                    while True:
+                        write(connection, token, name)
+                        await asyncio.sleep(PERIOD)
+                finally:
+                    await asyncio.sleep(random.uniform(0.0, MAX_CLEANUP_SECONDS))
+                    report("exited", time.monotonic())
+            task = asyncio.create_task(_too_late(connection, term.token, name))
+            late.add(task)
+            task.add_done_callback(late.discard)
+    finally:
+        for task in late:  # The caller is about to close the connection.
+            task.cancel()
 
 
 async def _too_late(connection: sqlite3.Connection, token: int, name: str) -> None:

@@ -16,6 +16,7 @@ from collections.abc import AsyncGenerator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from oneleader.api.generating import check_runtime_support
 from oneleader.codegen.python.package import generate_package
 from oneleader.spec.typecheck import load
 from oneleader.spec.upgrade import compare_for_upgrade
@@ -80,9 +81,8 @@ class Changing(World):
         old, new = load(SPEC)[0], load(successor(self.folder))[0]
         for package, spec, before in ((FIRST, old, None), (NEW, new, old), (BACK, old, new)):
             (self.folder / package).mkdir()
-            for module in generate_package(
-                spec, follows=None if before is None else (compare_for_upgrade(before, spec), True)
-            ):
+            follows = None if before is None else (compare_for_upgrade(before, spec), True)
+            for module in generate_package(spec, follows=follows, support=check_runtime_support(spec)):
                 (self.folder / package / module.name).write_text(module.text, encoding="utf-8")
         for host in range(FOUNDERS):
             self._named(host, FIRST)
