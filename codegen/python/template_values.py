@@ -67,7 +67,7 @@ class RuntimeSupport:
         rejoining: The variables for the term and the vote, if a node may rejoin after it has lost its disk.
     """
 
-    unmet: str = "the spec's obligations have been checked"
+    unmet: str = "the spec meets the lease layer's obligations"
     rejoining: tuple[str, str] | None = None
 
 
