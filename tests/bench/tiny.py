@@ -57,7 +57,7 @@ RUNS = {
     "explorer": TinyRun("--terms 2 --runs 1 --without-peers", has_goals=True),
     "failover": TinyRun(
         "--trials 1 --nodes 3 --flaps 1 --flap-seconds 0.3 --without-etcd",
-        {"TIMERS": (Timers(150, 300, 50),)},
+        {"SETUPS": ((Timers(150, 300, 50), ""),)},
         has_goals=True,
     ),
     "further": TinyRun(f"{TINY_SPEC} --seconds 1", saves=False),

@@ -146,8 +146,8 @@ def test_mutants_include_bugs_of_broken_specs() -> None:
     """What was broken in earnest comes of a small mistake in Raft."""
     text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
     says = set(mistakes(text))
-    assert "line 7: remove `durable` from `voted_for`" in says  # vote_forgotten
-    assert "line 6: remove `durable` from `term`" in says  # term_forgotten
-    assert "line 55: remove `and t == term`" in says  # stale_vote_counted
-    assert "line 57: accept one member too few in `quorum(votes)`" in says  # half_is_enough
-    assert "line 30: remove `voted_for := self`" in says  # candidate_votes_again
+    assert "line 13: remove `durable` from `voted_for`" in says  # vote_forgotten
+    assert "line 12: remove `durable` from `term`" in says  # term_forgotten
+    assert "line 65: remove `and t == term`" in says  # stale_vote_counted
+    assert "line 67: accept one member too few in `quorum(votes)`" in says  # half_is_enough
+    assert "line 39: remove `voted_for := self`" in says  # candidate_votes_again
