@@ -254,8 +254,8 @@ def test_node_rejoins_after_all_known_peers_replaced(command: tuple[str, ...], t
         eventually(lambda: members(cluster, 1) == ["node1", "node4", "node5", "node6"] or None, "the members of today")
 
 
-def test_node_restored_from_old_backup_stays_out(tmp_path: Path) -> None:
-    with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
+def test_restored_node_stays_out_if_it_cannot_rejoin(tmp_path: Path, command: tuple[str, ...]) -> None:
+    with nodes(command, tmp_path, founders=3) as cluster:
         state, copies, token = tmp_path / "node1.state", list[bytes](), -1
         for _ in range(2):
             _, token = eventually(lambda above=token: cluster.leader(above), "a leader")
