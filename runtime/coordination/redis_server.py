@@ -140,7 +140,8 @@ class Server:
         self._is_closed, self._peer = True, None
         self.subscriptions.close()
         self._pool.close()
-        if self._blocking_turn.acquire(blocking=False):  # for good. Otherwise its user closes the connection
+        # This lock is never released. If another thread holds it, that thread closes the connection.
+        if self._blocking_turn.acquire(blocking=False):
             self._close_blocking()
 
     async def _send_batch(self, link: _Inspected, own: _Request) -> None:

@@ -160,7 +160,7 @@ class Subscriptions:
         finally:
             self.channels[channel].remove(woken)
             if not self.channels[channel]:
-                del self.channels[channel]  # the server is told with the next change
+                del self.channels[channel]  # The next update unsubscribes from it on the server.
 
     def confirm(self, channel: str) -> None:
         self.confirmed.add(channel)

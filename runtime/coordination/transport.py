@@ -114,7 +114,7 @@ class CoordinationTransport:
             self._tasks += (asyncio.create_task(self._watch()),)
 
     def stop_watching(self) -> None:
-        """Stop the `freed` hints for good."""
+        """Stop sending `freed` hints permanently."""
         for task in self._tasks[1:]:
             task.cancel()
 
