@@ -254,6 +254,24 @@ def test_node_rejoins_after_all_known_peers_replaced(command: tuple[str, ...], t
         eventually(lambda: members(cluster, 1) == ["node1", "node4", "node5", "node6"] or None, "the members of today")
 
 
+def test_production_node_rejoins_after_a_restored_backup(tmp_path: Path) -> None:
+    with nodes((sys.executable, "-m", "oneleader.generated.production"), tmp_path) as cluster:
+        state, copies, token = tmp_path / "node1.state", list[bytes](), -1
+        for _ in range(2):
+            _, token = eventually(lambda above=token: cluster.leader(above), "a leader")
+            for number in (1, 2, 3):
+                eventually(lambda n=number: (cluster.status(n) or {}).get("leader"), "a node that follows")
+            copies.append(state.read_bytes())
+            assert cluster.stop() == [0, 0, 0]
+            if len(copies) == 2:
+                state.write_bytes(copies[0])
+            for number in (1, 2, 3):
+                cluster.start(number)
+        eventually(lambda: "has rejoined" in (tmp_path / "node1.log").read_text() or None, "a node that has rejoined")
+        eventually(lambda: cluster.leader(token), "a leader with a higher token")
+        assert (cluster.status(1) or {})["failure"] is None
+
+
 def test_restored_node_stays_out_if_it_cannot_rejoin(tmp_path: Path, command: tuple[str, ...]) -> None:
     with nodes(command, tmp_path, founders=3) as cluster:
         state, copies, token = tmp_path / "node1.state", list[bytes](), -1
