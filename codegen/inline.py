@@ -6,19 +6,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import fields, replace
 from typing import Any, assert_never
 
-from oneleader.spec.protocol import (
-    Apply,
-    Comprehension,
-    Definition,
-    Expression,
-    LeaderQuantification,
-    Local,
-    MessageQuantification,
-    Protocol,
-    Quantification,
-    Read,
-    Self,
-)
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -34,12 +23,12 @@ from oneleader.spec.types import (
 
 
 def inline_definitions(
-    expression: Expression,
+    expression: ir.Expression,
     protocol: Protocol,
-    me: Expression | None = None,
-    arguments: Mapping[int, Expression] | None = None,
+    me: ir.Expression | None = None,
+    arguments: Mapping[int, ir.Expression] | None = None,
     keep: frozenset[str] = frozenset(),
-) -> Expression:
+) -> ir.Expression:
     """Replace each use of a definition in `expression` with its body.
 
     Names cannot be captured, because every local has a unique identity. Inlining terminates because no definition is
@@ -55,11 +44,11 @@ def inline_definitions(
 
     def of(part: Any) -> Any:
         match part:
-            case Local():
+            case ir.Local():
                 return substitution.get(part.identity, part)
-            case Self():
+            case ir.Self():
                 return part if me is None else me
-            case Apply() if part.definition not in keep:
+            case ir.Apply() if part.definition not in keep:
                 definition = protocol.definition(part.definition)
                 bound = {p.identity: of(a) for p, a in zip(definition.parameters, part.arguments, strict=True)}
                 process = me if part.process is None else of(part.process)
@@ -71,11 +60,11 @@ def inline_definitions(
             case _:
                 return part
 
-    result: Expression = of(expression)
+    result: ir.Expression = of(expression)
     return result
 
 
-def walk(expression: Expression) -> Iterator[Expression]:
+def walk(expression: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the expression and all its subexpressions in preorder."""
     yield expression
     for name in _list_child_fields(expression):
@@ -85,17 +74,17 @@ def walk(expression: Expression) -> Iterator[Expression]:
                 yield from walk(item)
 
 
-def free_locals(expression: Expression) -> tuple[Local, ...]:
+def free_locals(expression: ir.Expression) -> tuple[ir.Local, ...]:
     """Return the free variables of an expression, without duplicates, in source order."""
     parts = list(walk(expression))
     bound = {local.identity for part in parts for local in _bound_by(part)}
-    free = {part.identity: part for part in parts if isinstance(part, Local) and part.identity not in bound}
+    free = {part.identity: part for part in parts if isinstance(part, ir.Local) and part.identity not in bound}
     return tuple(free.values())
 
 
-def mentions(expression: Expression, variable: str) -> bool:
+def mentions(expression: ir.Expression, variable: str) -> bool:
     """Return whether an inlined expression from a handler reads the given variable of its process."""
-    return any(isinstance(part, Read) and part.variable == variable for part in walk(expression))
+    return any(isinstance(part, ir.Read) and part.variable == variable for part in walk(expression))
 
 
 def kind_of(of: Type) -> str:
@@ -114,35 +103,37 @@ def is_scalar(of: Type) -> bool:
     return isinstance(of, BoolType | EnumType | NatType | IntType | NumberType | ProcessType)
 
 
-def list_called_definitions(definition: Definition, protocol: Protocol) -> tuple[str, ...]:
+def list_called_definitions(definition: ir.Definition, protocol: Protocol) -> tuple[str, ...]:
     """Return the names of the definitions that `definition` uses directly."""
     names = {d.name for d in protocol.definitions}
-    return tuple(p.definition for p in walk(definition.body) if isinstance(p, Apply) and p.definition in names)
+    return tuple(p.definition for p in walk(definition.body) if isinstance(p, ir.Apply) and p.definition in names)
 
 
 def _is_expression(value: object) -> bool:
-    return isinstance(value, Expression)
+    return isinstance(value, ir.Expression)
 
 
-def _bound_by(expression: Expression) -> tuple[Local, ...]:
+def _bound_by(expression: ir.Expression) -> tuple[ir.Local, ...]:
     """Return the locals that the outermost node of an expression binds."""
     match expression:
-        case Comprehension() | Quantification():
+        case ir.Comprehension() | ir.Quantification():
             return (expression.variable,)
-        case MessageQuantification():
+        case ir.MessageQuantification():
             later_parameters = expression.later[1] if expression.later is not None else ()
             return (*expression.parameters, expression.sender, expression.receiver, *later_parameters)
-        case LeaderQuantification():
+        case ir.LeaderQuantification():
             return expression.process, expression.token
         case _:
             return ()
 
 
-def _list_child_fields(expression: Expression) -> tuple[str, ...]:
+def _list_child_fields(expression: ir.Expression) -> tuple[str, ...]:
     """Return the names of the fields to traverse. Fields that declare bound variables are excluded."""
-    if isinstance(expression, MessageQuantification | LeaderQuantification):
+    if isinstance(expression, ir.MessageQuantification | ir.LeaderQuantification):
         return ("body",)
     skipped = (
-        ("type", "span", "variable") if isinstance(expression, Comprehension | Quantification) else ("type", "span")
+        ("type", "span", "variable")
+        if isinstance(expression, ir.Comprehension | ir.Quantification)
+        else ("type", "span")
     )
     return tuple(f.name for f in fields(expression) if f.name not in skipped)

@@ -6,55 +6,17 @@ from collections.abc import Iterable
 from typing import assert_never
 
 from oneleader.codegen.inline import kind_of
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.control_characters import to_single_line
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import is_covered
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.instance import Instance
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import (
-    LIVENESS_KINDS,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Event,
-    FaultKind,
-    For,
-    Handler,
-    If,
-    Let,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Pass,
-    ProcessKind,
-    Property,
-    PropertyKind,
-    Protocol,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span
 from oneleader.spec.time_assumptions import describe_timing
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
 
 
 class InexpressibleError(SpecError):
@@ -106,26 +68,26 @@ def refuse_constants(protocol: Protocol) -> None:
 # Handlers ------------------------------------------------------------------------------------------------------------
 
 
-def find_handlers(protocol: Protocol, kind: str, event: Event) -> tuple[Handler, ...]:
+def find_handlers(protocol: Protocol, kind: str, event: ir.Event) -> tuple[ir.Handler, ...]:
     """Return the handlers of an event for a process type, in order. The first one whose guard holds runs."""
-    if isinstance(event, OnMessage):
+    if isinstance(event, ir.OnMessage):
         return find_message_handlers(protocol, event.message)
     return tuple(h for h in protocol.handlers if h.kind == kind and h.event == event)
 
 
-def find_start_handlers(protocol: Protocol, kind: str) -> tuple[Handler, ...]:
+def find_start_handlers(protocol: Protocol, kind: str) -> tuple[ir.Handler, ...]:
     """Return the `on start` handlers of a process type."""
-    return find_handlers(protocol, kind, OnStart())
+    return find_handlers(protocol, kind, ir.OnStart())
 
 
-def find_timeout_handlers(protocol: Protocol, kind: str, timer: str) -> tuple[Handler, ...]:
+def find_timeout_handlers(protocol: Protocol, kind: str, timer: str) -> tuple[ir.Handler, ...]:
     """Return the handlers that run when a timer fires."""
-    return find_handlers(protocol, kind, OnTimeout(timer))
+    return find_handlers(protocol, kind, ir.OnTimeout(timer))
 
 
-def find_message_handlers(protocol: Protocol, message: str) -> tuple[Handler, ...]:
+def find_message_handlers(protocol: Protocol, message: str) -> tuple[ir.Handler, ...]:
     """Return the handlers of a message."""
-    return tuple(h for h in protocol.handlers if isinstance(h.event, OnMessage) and h.event.message == message)
+    return tuple(h for h in protocol.handlers if isinstance(h.event, ir.OnMessage) and h.event.message == message)
 
 
 def quorum_name(protocol: Protocol, kind: str) -> str | None:
@@ -134,22 +96,29 @@ def quorum_name(protocol: Protocol, kind: str) -> str | None:
     return next((name for name in (f"quorum:{kind}", "quorum") if name in names), None)
 
 
-def select_properties(protocol: Protocol, *kinds: PropertyKind) -> tuple[Property, ...]:
+def select_properties(protocol: Protocol, *kinds: ir.PropertyKind) -> tuple[ir.Property, ...]:
     """Return the properties of the given kinds, in declaration order."""
     return tuple(p for p in protocol.properties if p.kind in kinds)
 
 
-def list_enumerations(protocol: Protocol) -> tuple[EnumType, ...]:
+def list_enumerations(protocol: Protocol) -> tuple[types.EnumType, ...]:
     """Return all enumerations, named ones first. Anonymous enumerations are identified by their values."""
-    enums: dict[tuple[str, ...], EnumType] = {of.values: of for of in protocol.types}
+    enums: dict[tuple[str, ...], types.EnumType] = {of.values: of for of in protocol.types}
 
-    def visit(of: Type) -> None:
+    def visit(of: types.Type) -> None:
         match of:
-            case EnumType():
+            case types.EnumType():
                 enums.setdefault(of.values, of)
-            case OptionType(inner) | MapType(_, inner):
+            case types.OptionType(inner) | types.MapType(_, inner):
                 visit(inner)
-            case BoolType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
+            case (
+                types.BoolType()
+                | types.NatType()
+                | types.IntType()
+                | types.NumberType()
+                | types.ProcessType()
+                | types.SetType()
+            ):
                 pass
             case _:
                 assert_never(of)
@@ -161,7 +130,7 @@ def list_enumerations(protocol: Protocol) -> tuple[EnumType, ...]:
         for _, of in message.parameters:
             visit(of)
     for handler in protocol.handlers:
-        if isinstance(handler.event, OnMessage | OnInput):
+        if isinstance(handler.event, ir.OnMessage | ir.OnInput):
             for parameter in handler.event.parameters:
                 visit(parameter.type)
     named = [*(p.parameters for p in protocol.procedures), *(d.parameters for d in protocol.definitions)]
@@ -171,21 +140,21 @@ def list_enumerations(protocol: Protocol) -> tuple[EnumType, ...]:
     return tuple(enums.values())
 
 
-def enumeration_owner(protocol: Protocol, of: EnumType) -> str:
+def enumeration_owner(protocol: Protocol, of: types.EnumType) -> str:
     """Return the name of an enumeration or, if it is anonymous, of the first variable or parameter that uses it."""
     if of.name:
         return of.name
     places = [(variable.name, variable.type) for kind in protocol.kinds for variable in kind.variables]
     places += [parameter for message in protocol.messages for parameter in message.parameters]
     for name, place in places:
-        inner = place.value if isinstance(place, MapType) else place
-        inner = inner.of if isinstance(inner, OptionType) else inner
-        if isinstance(inner, EnumType) and inner.values == of.values:
+        inner = place.value if isinstance(place, types.MapType) else place
+        inner = inner.of if isinstance(inner, types.OptionType) else inner
+        if isinstance(inner, types.EnumType) and inner.values == of.values:
             return name
     return "choice"
 
 
-def split_by_durability(kind: ProcessKind) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def split_by_durability(kind: ir.ProcessKind) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the names of the variables that survive a crash, and of those that a crash resets."""
     durable = tuple(v.name for v in kind.variables if v.durable)
     return durable, tuple(v.name for v in kind.variables if not v.durable)
@@ -198,28 +167,28 @@ def broadcast_only(instance: Instance) -> frozenset[str]:
         return frozenset()
     sent: set[str] = set()
 
-    def visit(statements: tuple[Statement, ...]) -> None:
+    def visit(statements: tuple[ir.Statement, ...]) -> None:
         for statement in statements:
             match statement:
-                case Send():
+                case ir.Send():
                     sent.add(statement.message)
-                case If():
+                case ir.If():
                     for arm in statement.arms:
                         visit(arm.body)
-                case For():
+                case ir.For():
                     visit(statement.body)
                 case (
-                    Assign()
-                    | Broadcast()
-                    | Reset()
-                    | Stop()
-                    | Let()
-                    | Call()
-                    | Pass()
-                    | Assert()
-                    | Unreachable()
-                    | Wait()
-                    | Choose()
+                    ir.Assign()
+                    | ir.Broadcast()
+                    | ir.Reset()
+                    | ir.Stop()
+                    | ir.Let()
+                    | ir.Call()
+                    | ir.Pass()
+                    | ir.Assert()
+                    | ir.Unreachable()
+                    | ir.Wait()
+                    | ir.Choose()
                 ):
                     pass
                 case _:
@@ -241,20 +210,30 @@ def compute_link_capacity(instance: Instance) -> int:
     return max(instance.channel, 1, *initial_counts)
 
 
-def _count_max_sends(statements: tuple[Statement, ...], instance: Instance) -> int:
+def _count_max_sends(statements: tuple[ir.Statement, ...], instance: Instance) -> int:
     """Return an upper bound on the number of messages that the statements send over one link."""
     total = 0
     for statement in statements:
         match statement:
-            case Send() | Broadcast():
+            case ir.Send() | ir.Broadcast():
                 total += 1
-            case If():
+            case ir.If():
                 total += max(_count_max_sends(arm.body, instance) for arm in statement.arms)
-            case For():
+            case ir.For():
                 total += instance.size(kind_of(statement.domain.type)) * _count_max_sends(statement.body, instance)
-            case Call():
+            case ir.Call():
                 total += _count_max_sends(instance.protocol.procedure(statement.procedure).body, instance)
-            case Assign() | Reset() | Stop() | Let() | Pass() | Assert() | Unreachable() | Wait() | Choose():
+            case (
+                ir.Assign()
+                | ir.Reset()
+                | ir.Stop()
+                | ir.Let()
+                | ir.Pass()
+                | ir.Assert()
+                | ir.Unreachable()
+                | ir.Wait()
+                | ir.Choose()
+            ):
                 pass
             case _:
                 assert_never(statement)
@@ -333,17 +312,17 @@ def describe_assumptions(instance: Instance) -> tuple[str, ...]:
     listed = [f for f in instance.faults if not is_covered(f.kind, timed=clocks is not None)]
     lines = [f"faults: {', '.join(str(fault) for fault in listed) or 'none'}"]
     if clocks is not None:
-        lines += describe_timing(clocks, drifts=any(fault.kind is FaultKind.DRIFT for fault in instance.faults))
+        lines += describe_timing(clocks, drifts=any(fault.kind is ir.FaultKind.DRIFT for fault in instance.faults))
     lines += [describe_omission(prop, instance) for prop in instance.left_out]
-    for prop in select_properties(protocol, *LIVENESS_KINDS):
+    for prop in select_properties(protocol, *ir.LIVENESS_KINDS):
         lines.append(f"not exported: {prop.kind.value} {prop.name} ({format_location(protocol.source, prop.span)})")
     return tuple(lines)
 
 
-def describe_omission(prop: Property, instance: Instance) -> str:
+def describe_omission(prop: ir.Property, instance: Instance) -> str:
     """Return a comment line saying that a property is omitted, and which of the instance's faults it excludes."""
     enabled_faults = {fault.kind for fault in instance.faults if fault.up_to != 0}
-    without = ", ".join(kind.value for kind in FaultKind if kind in prop.without & enabled_faults)
+    without = ", ".join(kind.value for kind in ir.FaultKind if kind in prop.without & enabled_faults)
     return f"left out: {prop.name}, stated without {without} ({format_location(instance.protocol.source, prop.span)})"
 
 

@@ -14,40 +14,9 @@ from typing import TypeVar, assert_never
 
 from oneleader.codegen.inline import inline_definitions, kind_of, walk
 from oneleader.codegen.instance import find_start_handlers
+from oneleader.spec import protocol as ir
 from oneleader.spec.instance import Instance
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Constant,
-    Expression,
-    For,
-    Handler,
-    If,
-    LeaderQuantification,
-    Let,
-    Local,
-    MessageQuantification,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Pass,
-    Read,
-    Reset,
-    Send,
-    Size,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type
 
 Key = TypeVar("Key")
@@ -75,7 +44,7 @@ class Ranges:
     stored: dict[tuple[str, str], Interval] = field(default_factory=dict)
     sent: dict[tuple[str, int], Interval] = field(default_factory=dict)
     arriving: dict[tuple[str, int], Interval] = field(default_factory=dict)
-    assigned: dict[tuple[str, Assign], Interval] = field(default_factory=dict)
+    assigned: dict[tuple[str, ir.Assign], Interval] = field(default_factory=dict)
     passed: dict[tuple[str, int], Interval] = field(default_factory=dict)
     locals: dict[int, Interval] = field(default_factory=dict)
     token: Interval = (0, 0)
@@ -143,35 +112,35 @@ def _analyze_properties(result: Ranges) -> None:
             _record_numbers(expression, prop.about or "", {}, result)
 
 
-def _bind(part: Expression, result: Ranges) -> None:
+def _bind(part: ir.Expression, result: Ranges) -> None:
     """Record the ranges of the locals that a quantifier over messages or past leaders binds."""
     match part:
-        case MessageQuantification(_, message, parameters, _, _, _, later):
+        case ir.MessageQuantification(_, message, parameters, _, _, _, later):
             for name, locals_ in ((message, parameters), *((later,) if later is not None else ())):
                 for position, local in enumerate(locals_):
                     if (name, position) in result.arriving:
                         _widen(result.locals, local.identity, result.arriving[name, position])
-        case LeaderQuantification(_, _, token):
+        case ir.LeaderQuantification(_, _, token):
             _widen(result.locals, token.identity, result.token)
         case _:
             pass
 
 
-def _run_handlers(handlers: Iterable[Handler], before: Environment, result: Ranges) -> list[Environment]:
+def _run_handlers(handlers: Iterable[ir.Handler], before: Environment, result: Ranges) -> list[Environment]:
     after = []
     for handler in handlers:
         environment = dict(before)
         match handler.event:
-            case OnMessage(message, parameters, _):
+            case ir.OnMessage(message, parameters, _):
                 for position, parameter in enumerate(parameters):
                     if (message, position) in result.arriving:
                         _widen(result.locals, parameter.identity, result.arriving[message, position])
-            case OnInput(_, parameters):
+            case ir.OnInput(_, parameters):
                 for parameter in parameters:
                     of = find_numeric_type(parameter.type)
                     if isinstance(of, IntType):
                         _widen(result.locals, parameter.identity, (of.low, of.high))
-            case OnStart() | OnTimeout() | OnAction():
+            case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
                 pass
             case _:
                 assert_never(handler.event)
@@ -182,12 +151,12 @@ def _run_handlers(handlers: Iterable[Handler], before: Environment, result: Rang
 
 
 def _run_statements(
-    statements: tuple[Statement, ...], kind: str, environment: Environment, result: Ranges
+    statements: tuple[ir.Statement, ...], kind: str, environment: Environment, result: Ranges
 ) -> Environment:
     protocol = result.instance.protocol
     for statement in statements:
         match statement:
-            case If():
+            case ir.If():
                 arms = []
                 for arm in statement.arms:
                     if arm.condition is not None:
@@ -196,25 +165,25 @@ def _run_statements(
                 if all(arm.condition is not None for arm in statement.arms):
                     arms.append(environment)
                 environment = _join_environments(arms)
-            case For():
+            case ir.For():
                 _record_numbers(statement.domain, kind, environment, result)
                 for _ in range(result.instance.size(kind_of(statement.domain.type))):
                     environment = _join_environments(
                         [environment, _run_statements(statement.body, kind, dict(environment), result)]
                     )
-            case Assign():
+            case ir.Assign():
                 _record_numbers(statement.value, kind, environment, result)
                 if statement.key is not None:
                     _record_numbers(statement.key, kind, environment, result)
                 if find_numeric_type(statement.value.type) is not None and statement.variable in environment:
                     _assign(statement, kind, environment, result)
-            case Let():
+            case ir.Let():
                 _record_numbers(statement.value, kind, environment, result)
                 if find_numeric_type(statement.value.type) is not None:
                     _widen(
                         result.locals, statement.local.identity, _evaluate(statement.value, kind, environment, result)
                     )
-            case Call():
+            case ir.Call():
                 procedure = protocol.procedure(statement.procedure)
                 for parameter, argument in zip(procedure.parameters, statement.arguments, strict=True):
                     _record_numbers(argument, kind, environment, result)
@@ -224,22 +193,22 @@ def _run_statements(
                         _widen(result.passed, (procedure.name, parameter.identity), value_range)
                         _widen(result.locals, parameter.identity, _clip(value_range, of))
                 environment = _run_statements(procedure.body, kind, environment, result)
-            case Send() | Broadcast():
+            case ir.Send() | ir.Broadcast():
                 for position, argument in enumerate(statement.arguments):
                     _record_numbers(argument, kind, environment, result)
                     if find_numeric_type(protocol.message(statement.message).parameters[position][1]) is not None:
                         value_range = _evaluate(argument, kind, environment, result)
                         _widen(result.sent, (statement.message, position), value_range)
-            case Assert():
+            case ir.Assert():
                 _record_numbers(statement.condition, kind, environment, result)
-            case Reset() | Stop() | Pass() | Unreachable() | Wait() | Choose():
+            case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:
                 assert_never(statement)
     return environment
 
 
-def _assign(statement: Assign, kind: str, environment: Environment, result: Ranges) -> None:
+def _assign(statement: ir.Assign, kind: str, environment: Environment, result: Ranges) -> None:
     value_range = _evaluate(statement.value, kind, environment, result)
     _widen(result.assigned, (kind, statement), value_range)
     declared = result.instance.protocol.kind(kind).variable(statement.variable).type
@@ -250,10 +219,10 @@ def _assign(statement: Assign, kind: str, environment: Environment, result: Rang
     environment[statement.variable] = clipped
 
 
-def _record_numbers(expression: Expression, kind: str, environment: Environment, result: Ranges) -> None:
+def _record_numbers(expression: ir.Expression, kind: str, environment: Environment, result: Ranges) -> None:
     """Widen the overall range to cover every number that an expression computes."""
     for part in walk(inline_definitions(expression, result.instance.protocol)):
-        if isinstance(part, Arithmetic | Constant | Size) and find_numeric_type(part.type) is not None:
+        if isinstance(part, ir.Arithmetic | ir.Constant | ir.Size) and find_numeric_type(part.type) is not None:
             result.all = hull(result.all, _evaluate(part, kind, environment, result))
 
 
@@ -265,23 +234,23 @@ class _IntervalContext:
     environment: Environment
     found: Ranges
 
-    def local(self, local: Local) -> Interval:
+    def local(self, local: ir.Local) -> Interval:
         return self.found.locals.get(local.identity, ZERO_INTERVAL)
 
-    def variable(self, read: Read) -> Interval:
+    def variable(self, read: ir.Read) -> Interval:
         owner = kind_of(read.process.type)
         if owner == self.kind and read.variable in self.environment:
             return self.environment[read.variable]
         return self.found.kept.get((owner, read.variable), ZERO_INTERVAL)
 
-    def call_interval(self, definition: Apply) -> Interval:
+    def call_interval(self, definition: ir.Apply) -> Interval:
         return interval_of(inline_definitions(definition, self.found.instance.protocol), self)
 
-    def max_size(self, of: Size) -> int:
+    def max_size(self, of: ir.Size) -> int:
         return self.found.instance.size(kind_of(of.set.type))
 
 
-def _evaluate(expression: Expression, kind: str, environment: Environment, result: Ranges) -> Interval:
+def _evaluate(expression: ir.Expression, kind: str, environment: Environment, result: Ranges) -> Interval:
     return interval_of(expression, _IntervalContext(kind, environment, result))
 
 

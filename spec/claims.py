@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TypeVar
 
+from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.definitions import declare_majority, walk_expression
 from oneleader.spec.expressions import check_condition, check_expression
@@ -18,21 +19,6 @@ from oneleader.spec.names import (
 )
 from oneleader.spec.narrowing import find_narrowed_options, reject_unbound_options
 from oneleader.spec.order import encode_pair
-from oneleader.spec.protocol import (
-    IN_EVERY_STATE,
-    Compare,
-    Comparison,
-    Confirmation,
-    Expression,
-    Leader,
-    MappingEntry,
-    Next,
-    Property,
-    PropertyKind,
-    Read,
-    Refines,
-    Self,
-)
 from oneleader.spec.settings import resolve_fault
 from oneleader.spec.source import Span
 from oneleader.spec.type_rules import expect_order
@@ -42,7 +28,7 @@ Item = TypeVar("Item", bound=syntax.Item)
 Made = TypeVar("Made")
 
 
-def check_leader(item: syntax.LeaderItem, names: Names) -> Leader:
+def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
     """Type-check a `leader` declaration. Raise `AlreadyReportedError` if it is invalid."""
     kind = names.resolve_optional_kind(item.kind, item.condition.span, "`leader` declaration")
     place = Context(kind, {})
@@ -75,17 +61,17 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> Leader:
         timers = [t.name for t in names.kinds[kind].timers]
         if timer.text not in timers:
             raise names.report_undeclared("E0214", "timer", timer, timers, kind)
-        confirmed = Confirmation(message.text, timer.text, message.span)
+        confirmed = ir.Confirmation(message.text, timer.text, message.span)
     until = None
     if item.until is not None:
         timers = [t.name for t in names.kinds[kind].timers]
         if item.until.text not in timers:
             raise names.report_undeclared("E0214", "timer", item.until, timers, kind)
         until = item.until.text
-    return Leader(kind, condition, token, elected_by, confirmed, item.span, until)
+    return ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until)
 
 
-def _check_token(tree: syntax.Expression, place: Context, names: Names) -> Expression:
+def _check_token(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
     """Type-check a fencing token: a `nat`, or a pair of a `nat` and a process, which is encoded as one number."""
     span = tree.span
     pair = split_pair(tree, place, names)
@@ -112,7 +98,7 @@ def _check_token(tree: syntax.Expression, place: Context, names: Names) -> Expre
     return encode_pair(number, process, span, names.create_local)
 
 
-def writes_of(item: syntax.WritesItem, names: Names) -> Property:
+def writes_of(item: syntax.WritesItem, names: Names) -> ir.Property:
     """Build the step property for a `writes` declaration: the storage's newest fencing token never decreases."""
     kind = names.resolve_optional_kind(item.kind, item.variable.span, "`writes` declaration")
     variables = {variable.name: variable for variable in names.kinds[kind].variables}
@@ -123,28 +109,28 @@ def writes_of(item: syntax.WritesItem, names: Names) -> Property:
         raise names.report(
             "E0304", f"`{item.variable}` has type `{of}`", item.variable.span, "expected a fencing token of type `nat`"
         )
-    newest = Read(Self(ProcessType(kind), item.span), item.variable.text, of, item.variable.span)
-    never_decreases = Compare(Comparison.GREATER_EQUAL, Next(newest, of, item.span), newest, item.span)
+    newest = ir.Read(ir.Self(ProcessType(kind), item.span), item.variable.text, of, item.variable.span)
+    never_decreases = ir.Compare(ir.Comparison.GREATER_EQUAL, ir.Next(newest, of, item.span), newest, item.span)
     description = "no write with an older token lands after one with a newer token"
-    return Property(PropertyKind.STEP, WRITES_FOLLOW_TOKENS, description, kind, never_decreases, None, item.span)
+    return ir.Property(ir.PropertyKind.STEP, WRITES_FOLLOW_TOKENS, description, kind, never_decreases, None, item.span)
 
 
-def check_refines(item: syntax.RefinesItem, names: Names) -> Refines:
+def check_refines(item: syntax.RefinesItem, names: Names) -> ir.Refines:
     """Type-check a refinement mapping. The abstract spec's variables are checked later, with the refinement itself."""
-    mapping: dict[tuple[str, str], MappingEntry] = {}
+    mapping: dict[tuple[str, str], ir.MappingEntry] = {}
     for entry in item.seen:
         kind, name = names.resolve_optional_kind(entry.kind, entry.variable.span, "variable"), entry.variable.text
         if (kind, name) in mapping:
             raise names.report("E0209", f"`{name}` is mapped twice", entry.variable.span, "remove this duplicate")
         own_type = next((variable.type for variable in names.kinds[kind].variables if variable.name == name), None)
-        mapping[kind, name] = MappingEntry(
+        mapping[kind, name] = ir.MappingEntry(
             kind, name, check_expression(entry.value, Context(kind, {}), names, own_type)
         )
         reject_unbound_options(names)
-    return Refines(item.core.text, tuple(mapping.values()))
+    return ir.Refines(item.core.text, tuple(mapping.values()))
 
 
-def check_property(item: syntax.PropertyItem, names: Names) -> Property:
+def check_property(item: syntax.PropertyItem, names: Names) -> ir.Property:
     """Type-check a property. Raise `AlreadyReportedError` if it is invalid."""
     reject_reserved_name(item.name, names)
     if item.name.text in STANDARD_PROPERTIES:
@@ -152,12 +138,14 @@ def check_property(item: syntax.PropertyItem, names: Names) -> Property:
             "E0208", f"`{item.name}` is the name of a standard property", item.name.span, "choose another name"
         )
     kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
-    keyword = PropertyKind(item.keyword)
-    whole = keyword in (*IN_EVERY_STATE, PropertyKind.REACHABLE)
-    place = Context(kind, {}, others=True, steps=keyword is PropertyKind.STEP, observes=True, network=whole)
+    keyword = ir.PropertyKind(item.keyword)
+    whole = keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.REACHABLE)
+    place = Context(kind, {}, others=True, steps=keyword is ir.PropertyKind.STEP, observes=True, network=whole)
     expression = check_condition(item.body, place, names)
     then = check_condition(item.then, place, names) if item.then is not None else None
-    uses_self = any(isinstance(part, Self) for whole in (expression, then) if whole for part in walk_expression(whole))
+    uses_self = any(
+        isinstance(part, ir.Self) for whole in (expression, then) if whole for part in walk_expression(whole)
+    )
     about = kind if uses_self else None
     quorum_of = _resolve_quorum_kind(item.quorum, names) if item.quorum is not None else None
     without = frozenset(resolve_fault(word, names) for word in item.without)
@@ -166,12 +154,12 @@ def check_property(item: syntax.PropertyItem, names: Names) -> Property:
     one_is_enough = item.quorum is not None and item.quorum.one
     is_own = quorum_of is not None and not one_is_enough and _has_per_process_quorum(quorum_of, span, names)
     common_fields = (keyword, item.name.text, item.description, about, expression, then, span)
-    if is_own and keyword is PropertyKind.STAYS and about != quorum_of:
+    if is_own and keyword is ir.PropertyKind.STAYS and about != quorum_of:
         problem = f"`quorum` depends on the variables of a `{quorum_of}`, but this property is about a `{about}`"
         raise names.report(
             "E0313", problem, span, "the quorum is ambiguous", f"state the property about a `{quorum_of}`"
         )
-    return Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own)
+    return ir.Property(*common_fields, quorum_of, without, bound_ms, one_is_enough, is_own)
 
 
 def _check_time_bound(item: syntax.PropertyItem, about: str | None, names: Names) -> int | None:
@@ -182,7 +170,7 @@ def _check_time_bound(item: syntax.PropertyItem, about: str | None, names: Names
     """
     if item.within is None:
         return None
-    stays = item.keyword == PropertyKind.STAYS.value
+    stays = item.keyword == ir.PropertyKind.STAYS.value
     if stays and about is None:
         problem = "expected a condition on the process's own variables, such as `role == leader`"
         raise names.report("E0203", "`stays ... with a quorum` must be about one process", item.body.span, problem)

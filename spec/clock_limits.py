@@ -9,31 +9,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Clocks,
-    Compare,
-    Constant,
-    ElapsedTicks,
-    Everyone,
-    Fault,
-    FaultKind,
-    If,
-    OnMessage,
-    OnTimeout,
-    Operator,
-    PauseClock,
-    Protocol,
-    Reset,
-    Statement,
-    Timer,
-    TimerClock,
-    Timing,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 from oneleader.spec.types import ProcessType
 
@@ -50,7 +30,7 @@ class UnsupportedTimingError(Exception):
         self.problem = problem
 
 
-def refuse_what_stops_time(protocol: Protocol, clocks: Clocks) -> None:
+def refuse_what_stops_time(protocol: Protocol, clocks: ir.Clocks) -> None:
     """Reject handlers that could cause a timelock.
 
     Time cannot advance while a message has reached its maximum delay or a timer its longest duration. If the handler
@@ -62,8 +42,8 @@ def refuse_what_stops_time(protocol: Protocol, clocks: Clocks) -> None:
     """
     counted = {(clock.kind, clock.timer) for clock in clocks.timers}
     for handler in protocol.handlers:
-        has_message_deadline = isinstance(handler.event, OnMessage) and clocks.delay is not None
-        has_timer_deadline = isinstance(handler.event, OnTimeout) and (handler.kind, handler.event.timer) in counted
+        has_message_deadline = isinstance(handler.event, ir.OnMessage) and clocks.delay is not None
+        has_timer_deadline = isinstance(handler.event, ir.OnTimeout) and (handler.kind, handler.event.timer) in counted
         if has_message_deadline and handler.waits:
             problem, label = (
                 "`wait` cannot be combined with a bounded message delay",
@@ -71,7 +51,7 @@ def refuse_what_stops_time(protocol: Protocol, clocks: Clocks) -> None:
             )
             help = "remove `delay` from `timed` to allow any message delay"
         elif (has_message_deadline or has_timer_deadline) and any(
-            not isinstance(choice.domain, Everyone) for choice in handler.choices
+            not isinstance(choice.domain, ir.Everyone) for choice in handler.choices
         ):
             problem, label = (
                 "a handler with a deadline cannot `choose` from a set that may be empty",
@@ -88,7 +68,7 @@ def name_clock_variable(timer: str) -> str:
     return f"elapsed_{timer}"
 
 
-def true_duration(timer: Timer, timing: Timing, drifts: bool) -> tuple[int, int]:
+def true_duration(timer: ir.Timer, timing: ir.Timing, drifts: bool) -> tuple[int, int]:
     """Return a timer's shortest and longest duration in ticks of real time, rounded outwards."""
     (low, high), numerator, denominator = timing.duration(timer), 0, 1
     if drifts:
@@ -102,12 +82,12 @@ def _ceil_divide(number: int, by: int) -> int:
     return -(-number // by)
 
 
-def compute_clocks(protocol: Protocol, timing: Timing, faults: tuple[Fault, ...]) -> Clocks:
+def compute_clocks(protocol: Protocol, timing: ir.Timing, faults: tuple[ir.Fault, ...]) -> ir.Clocks:
     """Compute the clocks of a protocol under the given faults.
 
     Raise `UnsupportedTimingError` if a counter cannot be bounded.
     """
-    drifting = tuple(fault for fault in faults if fault.kind is FaultKind.DRIFT)
+    drifting = tuple(fault for fault in faults if fault.kind is ir.FaultKind.DRIFT)
     limits: dict[tuple[str, str], tuple[int, int]] = {}
     for kind in protocol.kinds:
         for timer in (timer for timer in kind.timers if timer.name not in timing.free):
@@ -117,24 +97,24 @@ def compute_clocks(protocol: Protocol, timing: Timing, faults: tuple[Fault, ...]
     timers = tuple(
         # A free timer has a counter only if another timer counts from it. It never has to fire, so its deadline is set
         # above the counter's cap.
-        TimerClock(*place, name_clock_variable(place[1]), *limits.get(place, (0, top + 1)), top)
+        ir.TimerClock(*place, name_clock_variable(place[1]), *limits.get(place, (0, top + 1)), top)
         for place, top in tops.items()
     )
     limit = None if timing.pause is None else _ceil_divide(timing.pause, timing.tick)
     pauses = tuple(
-        PauseClock(kind.name, PAUSED) if limit is None else PauseClock(kind.name, PAUSED, LASTED, limit)
+        ir.PauseClock(kind.name, PAUSED) if limit is None else ir.PauseClock(kind.name, PAUSED, LASTED, limit)
         for kind in protocol.kinds
-        if any(fault.kind is FaultKind.PAUSE and fault.happens_to(kind.name) for fault in faults)
+        if any(fault.kind is ir.FaultKind.PAUSE and fault.happens_to(kind.name) for fault in faults)
     )
     delay = None if timing.delay is None else _ceil_divide(timing.delay, timing.tick)
-    return Clocks(timing, timers, pauses, delay)
+    return ir.Clocks(timing, timers, pauses, delay)
 
 
 Place = tuple[str, str]
 """A timer, identified by its process type and its name."""
 
 
-def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[Fault, ...]) -> dict[Place, int]:
+def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[ir.Fault, ...]) -> dict[Place, int]:
     """Return the value at which each timer's counter saturates.
 
     The cap covers the timer's longest duration and that of every timer that counts from its reset. A counter can
@@ -148,7 +128,7 @@ def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[Fault, ..
         ((kind, statement.since), (kind, statement.timer))
         for kind, body in _iter_bodies(protocol)
         for statement in _iter_statements(body)
-        if isinstance(statement, Reset) and statement.since is not None
+        if isinstance(statement, ir.Reset) and statement.since is not None
     ]
     tops = {**longest, **{since: longest.get(since, 0) for since, _ in since_edges}}
     paused = {kind.name for kind in protocol.kinds for f in faults if _can_pause(f) and f.happens_to(kind.name)}
@@ -170,8 +150,8 @@ def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[Fault, ..
     return {place: tops[place] for place in in_order if place in tops}
 
 
-def _can_pause(fault: Fault) -> bool:
-    return fault.kind is FaultKind.PAUSE and fault.up_to != 0
+def _can_pause(fault: ir.Fault) -> bool:
+    return fault.kind is ir.FaultKind.PAUSE and fault.up_to != 0
 
 
 @immutable
@@ -196,14 +176,14 @@ def _make_unbounded_counter_error(timer: str, at: Span, paused: bool) -> Diagnos
     )
 
 
-def _find_counter_uses(protocol: Protocol, faults: tuple[Fault, ...]) -> dict[Place, _CounterUsage]:
+def _find_counter_uses(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> dict[Place, _CounterUsage]:
     """Return how each counter is used by the properties that apply under these faults."""
     active_faults = {fault.kind for fault in faults if fault.up_to != 0}
     usages: dict[Place, _CounterUsage] = {}
     definitions = {definition.name: definition for definition in protocol.definitions}
     pending: list[Any] = [claim for claim in protocol.properties if not claim.without & active_faults]
 
-    def record(of: ElapsedTicks, number: int | None) -> None:
+    def record(of: ir.ElapsedTicks, number: int | None) -> None:
         assert isinstance(of.process.type, ProcessType)
         place = (of.process.type.kind, of.timer)
         previous = usages.get(place, _CounterUsage())
@@ -214,18 +194,22 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[Fault, ...]) -> dict[Pl
 
     while pending:
         match pending.pop():
-            case Compare(_, ElapsedTicks() as count, Constant(int(number))) | Compare(
-                _, Constant(int(number)), ElapsedTicks() as count
+            case ir.Compare(_, ir.ElapsedTicks() as count, ir.Constant(int(number))) | ir.Compare(
+                _, ir.Constant(int(number)), ir.ElapsedTicks() as count
             ):
                 record(count, number)
                 pending.append(count.process)
-            case Compare(_, ElapsedTicks() as count, Arithmetic(Operator.MINUS, Constant(0), Constant(int(number)))):
+            case ir.Compare(
+                _,
+                ir.ElapsedTicks() as count,
+                ir.Arithmetic(ir.Operator.MINUS, ir.Constant(0), ir.Constant(int(number))),
+            ):
                 record(count, -number)  # `elapsed(timer) == -1` tests that the timer is not armed.
                 pending.append(count.process)
-            case ElapsedTicks() as count:
+            case ir.ElapsedTicks() as count:
                 record(count, None)
                 pending.append(count.process)
-            case Apply(name) as applied:
+            case ir.Apply(name) as applied:
                 pending += [applied.process, applied.arguments]
                 if name in definitions:  # Visit each definition only once.
                     pending.append(definitions.pop(name))
@@ -236,14 +220,14 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[Fault, ...]) -> dict[Pl
     return usages
 
 
-def _iter_bodies(protocol: Protocol) -> Iterator[tuple[str, tuple[Statement, ...]]]:
+def _iter_bodies(protocol: Protocol) -> Iterator[tuple[str, tuple[ir.Statement, ...]]]:
     yield from ((handler.kind, handler.body) for handler in protocol.handlers)
     yield from ((procedure.kind, procedure.body) for procedure in protocol.procedures)
 
 
-def _iter_statements(body: tuple[Statement, ...]) -> Iterator[Statement]:
+def _iter_statements(body: tuple[ir.Statement, ...]) -> Iterator[ir.Statement]:
     for statement in body:
         yield statement
-        if isinstance(statement, If):
+        if isinstance(statement, ir.If):
             for arm in statement.arms:
                 yield from _iter_statements(arm.body)

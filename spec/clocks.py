@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Any, assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import (
     LASTED,
     NOT_ARMED,
@@ -38,48 +39,7 @@ from oneleader.spec.clock_limits import (
 )
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
-from oneleader.spec.protocol import (
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Clocks,
-    Compare,
-    Comparison,
-    Constant,
-    CoveragePoint,
-    ElapsedTicks,
-    Fault,
-    For,
-    Handler,
-    If,
-    IsPaused,
-    Let,
-    Local,
-    Message,
-    MessageQuantification,
-    Network,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Operator,
-    Pass,
-    ProcessKind,
-    Protocol,
-    Read,
-    Reset,
-    Self,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Variable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 from oneleader.spec.types import BOOL, IntType, ProcessType
 
@@ -88,7 +48,7 @@ MAX_NAMES = 1_000_000
 """The base for the identities of generated locals. It exceeds the number of locals in the longest possible spec."""
 
 
-def hidden_variables(kind: ProcessKind) -> tuple[str, ...]:
+def hidden_variables(kind: ir.ProcessKind) -> tuple[str, ...]:
     """Return the variable names that are reserved for the clocks of a process type."""
     return (*(name_clock_variable(timer.name) for timer in kind.timers), PAUSED, LASTED)
 
@@ -105,7 +65,7 @@ def restore_time_syntax(text: str, protocol: Protocol) -> str:
     return re.sub(rf"\b(\w+)\.{PAUSED}\b", r"paused(\1)", text) if protocol.clocks.pauses else text
 
 
-def with_clocks(protocol: Protocol, faults: tuple[Fault, ...], network: Network | None = None) -> Protocol:
+def with_clocks(protocol: Protocol, faults: tuple[ir.Fault, ...], network: ir.Network | None = None) -> Protocol:
     """Return the protocol with explicit clock variables.
 
     A protocol that is not timed, or that already has clocks, is returned unchanged.
@@ -144,7 +104,7 @@ def with_clocks(protocol: Protocol, faults: tuple[Fault, ...], network: Network 
         handlers=tuple(rewriter.handlers()),
         leader=rewriter.rewrite(protocol.leader),
         properties=rewriter.rewrite(protocol.properties),
-        points=(*protocol.points, CoveragePoint("a timer fires and no handler accepts it", True)),
+        points=(*protocol.points, ir.CoveragePoint("a timer fires and no handler accepts it", True)),
         clocks=clocks,
         written=protocol,
     )
@@ -162,16 +122,16 @@ def without_time(protocol: Protocol) -> Protocol:
 
 
 def _drop_since(part: Any) -> Any:
-    return replace(part, since=None) if isinstance(part, Reset) else part
+    return replace(part, since=None) if isinstance(part, ir.Reset) else part
 
 
 # Rewriting the protocol ----------------------------------------------------------------------------------------------
 
 
-def _add_clock_variables(kind: ProcessKind, clocks: Clocks) -> ProcessKind:
+def _add_clock_variables(kind: ir.ProcessKind, clocks: ir.Clocks) -> ir.ProcessKind:
     largest = {(clock.kind, clock.timer): clock.top for clock in clocks.timers}
     counts = tuple(
-        Variable(
+        ir.Variable(
             name_clock_variable(timer.name),
             IntType(NOT_ARMED, largest[kind.name, timer.name]),
             NOT_ARMED,
@@ -182,15 +142,15 @@ def _add_clock_variables(kind: ProcessKind, clocks: Clocks) -> ProcessKind:
         if (kind.name, timer.name) in largest
     )
     pause = clocks.pause(kind.name)
-    paused: tuple[Variable, ...] = ()
+    paused: tuple[ir.Variable, ...] = ()
     if pause is not None:
-        paused = (Variable(pause.variable, BOOL, False, False, kind.span),)
+        paused = (ir.Variable(pause.variable, BOOL, False, False, kind.span),)
         if pause.lasted is not None:
-            paused += (Variable(pause.lasted, IntType(0, pause.longest), 0, False, kind.span),)
+            paused += (ir.Variable(pause.lasted, IntType(0, pause.longest), 0, False, kind.span),)
     return replace(kind, variables=(*kind.variables, *counts, *paused))
 
 
-def _add_age_parameter(message: Message, clocks: Clocks) -> Message:
+def _add_age_parameter(message: ir.Message, clocks: ir.Clocks) -> ir.Message:
     if clocks.delay is None:
         return message
     return replace(message, parameters=(*message.parameters, (AGE, IntType(0, clocks.delay))))
@@ -199,56 +159,56 @@ def _add_age_parameter(message: Message, clocks: Clocks) -> Message:
 class _Rewriting:
     """A rewriter that makes handlers and expressions use the clock variables."""
 
-    def __init__(self, protocol: Protocol, clocks: Clocks) -> None:
+    def __init__(self, protocol: Protocol, clocks: ir.Clocks) -> None:
         self.protocol = protocol
         self.clocks = clocks
         self.largest = {(clock.kind, clock.timer): clock.top for clock in clocks.timers}
         self.identity = MAX_NAMES
 
-    def handlers(self) -> Iterator[Handler]:
+    def handlers(self) -> Iterator[ir.Handler]:
         """Yield the rewritten handlers, then a counter-clearing fallback for each timer with no unguarded handler."""
         written = self.protocol.handlers
         for handler in written:
             event, body = handler.event, self.body(handler.body, handler.kind)
             match event:
-                case OnTimeout(timer) if (handler.kind, timer) in self.largest:
+                case ir.OnTimeout(timer) if (handler.kind, timer) in self.largest:
                     body = (self._assign_counter(handler.kind, timer, None), *body)
-                case OnMessage() if self.clocks.delay is not None:
+                case ir.OnMessage() if self.clocks.delay is not None:
                     event = replace(event, parameters=(*event.parameters, self._new_age_local()))
-                case OnStart() | OnTimeout() | OnMessage() | OnInput() | OnAction():
+                case ir.OnStart() | ir.OnTimeout() | ir.OnMessage() | ir.OnInput() | ir.OnAction():
                     pass
                 case _:
                     assert_never(event)
             yield replace(handler, event=event, guard=self.rewrite(handler.guard), body=body)
         for clock in self.clocks.timers:
-            event = OnTimeout(clock.timer)
+            event = ir.OnTimeout(clock.timer)
             timeout_handlers = [
                 candidate for candidate in written if candidate.kind == clock.kind and candidate.event == event
             ]
             if all(candidate.guard is not None for candidate in timeout_handlers):
                 cleared = (self._assign_counter(clock.kind, clock.timer, None),)
-                yield Handler(clock.kind, event, None, cleared, len(self.protocol.points))
+                yield ir.Handler(clock.kind, event, None, cleared, len(self.protocol.points))
 
-    def body(self, body: tuple[Statement, ...], kind: str) -> tuple[Statement, ...]:
+    def body(self, body: tuple[ir.Statement, ...], kind: str) -> tuple[ir.Statement, ...]:
         return tuple(rewritten for statement in body for rewritten in self._rewrite_statement(statement, kind))
 
-    def _rewrite_statement(self, statement: Statement, kind: str) -> Iterator[Statement]:
+    def _rewrite_statement(self, statement: ir.Statement, kind: str) -> Iterator[ir.Statement]:
         match statement:
-            case Reset(timer, since=None) | Stop(timer) if (kind, timer) not in self.largest:
+            case ir.Reset(timer, since=None) | ir.Stop(timer) if (kind, timer) not in self.largest:
                 pass
-            case Reset(timer, span, since):
+            case ir.Reset(timer, span, since):
                 if since is None:
                     yield replace(self._assign_counter(kind, timer, 0), span=span)
                 else:
                     yield from self._rewrite_reset_since(kind, timer, since, span)
-            case Stop(timer):
+            case ir.Stop(timer):
                 yield self._assign_counter(kind, timer, None)
-            case Send() | Broadcast() if self.clocks.delay is not None:
-                zero_age = Constant(0, IntType(0, self.clocks.delay), statement.span)
+            case ir.Send() | ir.Broadcast() if self.clocks.delay is not None:
+                zero_age = ir.Constant(0, IntType(0, self.clocks.delay), statement.span)
                 yield replace(statement, arguments=(*self.rewrite(statement.arguments), zero_age))
                 return
-            case If(arms, span):
-                yield If(
+            case ir.If(arms, span):
+                yield ir.If(
                     tuple(
                         replace(arm, condition=self.rewrite(arm.condition), body=self.body(arm.body, kind))
                         for arm in arms
@@ -256,48 +216,57 @@ class _Rewriting:
                     span,
                 )
                 return
-            case For():
+            case ir.For():
                 yield replace(statement, domain=self.rewrite(statement.domain), body=self.body(statement.body, kind))
                 return
             case (
-                Send() | Broadcast() | Assign() | Let() | Call() | Pass() | Assert() | Unreachable() | Wait() | Choose()
+                ir.Send()
+                | ir.Broadcast()
+                | ir.Assign()
+                | ir.Let()
+                | ir.Call()
+                | ir.Pass()
+                | ir.Assert()
+                | ir.Unreachable()
+                | ir.Wait()
+                | ir.Choose()
             ):
                 pass
             case _:
                 assert_never(statement)
-        yield self.rewrite(statement) if not isinstance(statement, Reset) else replace(statement, since=None)
+        yield self.rewrite(statement) if not isinstance(statement, ir.Reset) else replace(statement, since=None)
 
-    def _assign_counter(self, kind: str, timer: str, count: int | None) -> Assign:
+    def _assign_counter(self, kind: str, timer: str, count: int | None) -> ir.Assign:
         of = IntType(NOT_ARMED, self.largest[kind, timer])
-        return Assign(name_clock_variable(timer), None, Constant(NOT_ARMED if count is None else count, of))
+        return ir.Assign(name_clock_variable(timer), None, ir.Constant(NOT_ARMED if count is None else count, of))
 
-    def _rewrite_reset_since(self, kind: str, timer: str, since: str, span: Any) -> Iterator[Statement]:
+    def _rewrite_reset_since(self, kind: str, timer: str, since: str, span: Any) -> Iterator[ir.Statement]:
         """Copy the counter of `since`, capped at this timer's maximum, after asserting that `since` is armed."""
-        me = Self(ProcessType(kind), span)
+        me = ir.Self(ProcessType(kind), span)
         of = IntType(NOT_ARMED, self.largest[kind, since])
-        count = Read(me, name_clock_variable(since), of, span)
-        armed = Compare(Comparison.GREATER_EQUAL, count, Constant(0, of), span)
-        yield Assert(armed, span, f"cannot count from `{since}`, because it is not armed")
+        count = ir.Read(me, name_clock_variable(since), of, span)
+        armed = ir.Compare(ir.Comparison.GREATER_EQUAL, count, ir.Constant(0, of), span)
+        yield ir.Assert(armed, span, f"cannot count from `{since}`, because it is not armed")
         if (kind, timer) not in self.largest:
             return
         largest = self.largest[kind, timer]
         limited: Any = count
         if largest < self.largest[kind, since]:
             counter_type = IntType(NOT_ARMED, largest)
-            limited = Arithmetic(Operator.MINIMUM, count, Constant(largest, counter_type), counter_type, span)
-        yield Assign(name_clock_variable(timer), None, limited, span)
+            limited = ir.Arithmetic(ir.Operator.MINIMUM, count, ir.Constant(largest, counter_type), counter_type, span)
+        yield ir.Assign(name_clock_variable(timer), None, limited, span)
 
-    def _new_age_local(self) -> Local:
+    def _new_age_local(self) -> ir.Local:
         assert self.clocks.delay is not None
         self.identity += 1
-        return Local(self.identity, AGE, IntType(0, self.clocks.delay))
+        return ir.Local(self.identity, AGE, IntType(0, self.clocks.delay))
 
     def rewrite(self, part: Any) -> Any:
         """Replace time queries in `part` with reads of the clock variables. Use `body` for blocks of statements."""
 
         def changed(node: Any) -> Any:
             match node:
-                case ElapsedTicks(process, timer, _, span):
+                case ir.ElapsedTicks(process, timer, _, span):
                     kind = process.type.kind  # type: ignore[union-attr]
                     if timer in self.clocks.timing.free:
                         problem = f"`elapsed` cannot be used with the `free` timer `{timer}`"
@@ -305,12 +274,16 @@ class _Rewriting:
                             Diagnostic("E0509", problem, span, "the age of a free timer is not tracked")
                         )
                     of = IntType(NOT_ARMED, self.largest[kind, timer])
-                    return Read(process, name_clock_variable(timer), of, span)
-                case IsPaused(process, span):
+                    return ir.Read(process, name_clock_variable(timer), of, span)
+                case ir.IsPaused(process, span):
                     kind = process.type.kind  # type: ignore[union-attr]
                     pause = self.clocks.pause(kind)
-                    return Constant(False, BOOL, span) if pause is None else Read(process, pause.variable, BOOL, span)
-                case MessageQuantification() if self.clocks.delay is not None:
+                    return (
+                        ir.Constant(False, BOOL, span)
+                        if pause is None
+                        else ir.Read(process, pause.variable, BOOL, span)
+                    )
+                case ir.MessageQuantification() if self.clocks.delay is not None:
                     later = node.later
                     if later is not None:
                         later = (later[0], (*later[1], self._new_age_local()))

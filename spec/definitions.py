@@ -8,32 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import get_args
 
+from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.declarations import bind_parameters
 from oneleader.spec.fields import field_names
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import reject_unbound_options
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Constant,
-    Definition,
-    ElapsedTicks,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    MessageQuantification,
-    Operator,
-    Read,
-    Self,
-    Size,
-)
 from oneleader.spec.source import NOWHERE, Span
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import NAT, ProcessType, SetType
@@ -42,11 +22,11 @@ from oneleader.spec.types import NAT, ProcessType, SetType
 def apply_definition(
     word: syntax.Word,
     arguments: tuple[syntax.Expression, ...],
-    process: Expression | None,
+    process: ir.Expression | None,
     span: Span,
     place: Context,
     names: Names,
-) -> Expression:
+) -> ir.Expression:
     """Type-check a call of a definition. `quorum` means a majority unless the spec defines it."""
     from oneleader.spec.expressions import check_set, check_values
 
@@ -55,7 +35,7 @@ def apply_definition(
         members = check_set(arguments[0], place, names)
         assert isinstance(members.type, SetType)
         definition = declare_majority(members.type.of, names)
-        return Apply(definition.name, None, (members,), definition.body.type, span)
+        return ir.Apply(definition.name, None, (members,), definition.body.type, span)
     definition = check_definition(word, names)
     shapes = names.taken[word.text]
     count(arguments, len(shapes), span, word.text, names)
@@ -71,7 +51,7 @@ def apply_definition(
                 "",
                 f"call it on a process, as in `n.{word}(...)`",
             )
-        process = Self(ProcessType(definition.kind), span)
+        process = ir.Self(ProcessType(definition.kind), span)
     elif process.type != ProcessType(definition.kind):
         raise names.report(
             "E0304", f"`{word}` is defined for `{definition.kind}`", span, f"expected `{definition.kind}`"
@@ -82,25 +62,26 @@ def apply_definition(
             "E0307", f"`{word}` reads the variables of other processes, which is not allowed here", word.span, "here"
         )
     if not place.observes and any(
-        isinstance(part, IsUp | IsArmed | ElapsedTicks | IsPaused) for part in walk_with_definitions(body, names)
+        isinstance(part, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused)
+        for part in walk_with_definitions(body, names)
     ):
         raise names.report("E0310", f"`{word}` uses a function that is only allowed in properties", word.span, "here")
-    return Apply(definition.name, process, values, body.type, span)
+    return ir.Apply(definition.name, process, values, body.type, span)
 
 
-def declare_majority(of: ProcessType, names: Names) -> Definition:
+def declare_majority(of: ProcessType, names: Names) -> ir.Definition:
     """Return the built-in quorum definition for a process type (more than half), declaring it on first use."""
     name = "quorum" if names.sole_kind() else f"quorum:{of.kind}"
     if name not in names.definitions:
         members = SetType(of)
         parameter = names.create_local(syntax.Word("s", NOWHERE), members)
-        twice = Arithmetic(Operator.TIMES, Constant(2, NAT), Size(parameter, NAT), NAT)
-        body = Compare(Comparison.GREATER, twice, Size(Everyone(members), NAT))
-        names.definitions[name] = Definition(name, None, (parameter,), body)
+        twice = ir.Arithmetic(ir.Operator.TIMES, ir.Constant(2, NAT), ir.Size(parameter, NAT), NAT)
+        body = ir.Compare(ir.Comparison.GREATER, twice, ir.Size(ir.Everyone(members), NAT))
+        names.definitions[name] = ir.Definition(name, None, (parameter,), body)
     return names.definitions[name]
 
 
-def check_definition(word: syntax.Word, names: Names) -> Definition:
+def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
     """Return the named definition, type-checking it on first use.
 
     Raise `AlreadyReportedError` if it is recursive or invalid.
@@ -129,8 +110,8 @@ def check_definition(word: syntax.Word, names: Names) -> Definition:
         parameters, place = bind_parameters(item.name, item.parameters, place, names)
         body = check_expression(item.body, place, names)
         reject_unbound_options(names)
-        about = kind if any(isinstance(part, Self) for part in walk_expression(body)) else None
-        definition = Definition(name, about, parameters, body, item.name.span)
+        about = kind if any(isinstance(part, ir.Self) for part in walk_expression(body)) else None
+        definition = ir.Definition(name, about, parameters, body, item.name.span)
     except AlreadyReportedError:
         names.broken.add(name)
         raise
@@ -145,38 +126,38 @@ def check_definition(word: syntax.Word, names: Names) -> Definition:
     return definition
 
 
-def reads_others(part: Expression) -> bool:
-    return isinstance(part, Read) and not isinstance(part.process, Self)
+def reads_others(part: ir.Expression) -> bool:
+    return isinstance(part, ir.Read) and not isinstance(part.process, ir.Self)
 
 
-_EXPRESSION_CLASSES = frozenset(get_args(Expression))
+_EXPRESSION_CLASSES = frozenset(get_args(ir.Expression))
 
 
-def children(expression: Expression) -> Iterator[Expression]:
+def children(expression: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the direct subexpressions of `expression`."""
-    if isinstance(expression, MessageQuantification | LeaderQuantification):
+    if isinstance(expression, ir.MessageQuantification | ir.LeaderQuantification):
         yield expression.body
         return
     for name in field_names(type(expression)) or ():
         value = getattr(expression, name)
         for part in value if isinstance(value, tuple) else (value,):
-            if type(part) in _EXPRESSION_CLASSES and not (name == "variable" and isinstance(part, Local)):
+            if type(part) in _EXPRESSION_CLASSES and not (name == "variable" and isinstance(part, ir.Local)):
                 yield part
 
 
-def walk_expression(expression: Expression) -> Iterator[Expression]:
+def walk_expression(expression: ir.Expression) -> Iterator[ir.Expression]:
     """Yield `expression` and all its subexpressions, without entering the definitions that it calls."""
     yield expression
     for child in children(expression):
         yield from walk_expression(child)
 
 
-def walk_with_definitions(expression: Expression, names: Names) -> Iterator[Expression]:
+def walk_with_definitions(expression: ir.Expression, names: Names) -> Iterator[ir.Expression]:
     """Yield `expression` and all its subexpressions, entering each definition that it calls once."""
     pending, seen = [expression], set[str]()
     while pending:
         for part in walk_expression(pending.pop()):
             yield part
-            if isinstance(part, Apply) and part.definition not in seen:
+            if isinstance(part, ir.Apply) and part.definition not in seen:
                 seen.add(part.definition)
                 pending.append(names.definitions[part.definition].body)

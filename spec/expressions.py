@@ -11,7 +11,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import assert_never
 
-from oneleader.spec import syntax, type_advice
+from oneleader.spec import protocol as ir
+from oneleader.spec import syntax, type_advice, types
 from oneleader.spec.compound import CompoundType, Shape
 from oneleader.spec.declarations import bind_all
 from oneleader.spec.definitions import apply_definition
@@ -19,42 +20,6 @@ from oneleader.spec.flatten import COMPARED, extract_parts, flatten_expression, 
 from oneleader.spec.names import BUILT_IN, AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import bind_unwrapped_options, find_narrowed_options, to_singleton_set, unwrap_option
 from oneleader.spec.order import compare_processes, compare_token_with_pair, process_in
-from oneleader.spec.protocol import (
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    Message,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
 from oneleader.spec.source import Span
 from oneleader.spec.type_rules import (
     count,
@@ -69,22 +34,11 @@ from oneleader.spec.type_rules import (
     report_mismatch,
     sum_type,
 )
-from oneleader.spec.types import (
-    BOOL,
-    NAT,
-    NUMBER,
-    BoolType,
-    IntType,
-    MapType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    is_number,
-)
 
 
-def check_expression(tree: syntax.Expression, place: Context, names: Names, expected: Type | None = None) -> Expression:
+def check_expression(
+    tree: syntax.Expression, place: Context, names: Names, expected: types.Type | None = None
+) -> ir.Expression:
     """Type-check an expression.
 
     Args:
@@ -104,11 +58,13 @@ def check_expression(tree: syntax.Expression, place: Context, names: Names, expe
         flatten_expression(tree, place, names), place, names, expected
     )
     return (
-        bind_unwrapped_options(expression, held_count, names) if isinstance(expression.type, BoolType) else expression
+        bind_unwrapped_options(expression, held_count, names)
+        if isinstance(expression.type, types.BoolType)
+        else expression
     )
 
 
-def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Names) -> Expression | None:
+def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression | None:
     """Check a comparison such as `t <= (n.term, n)`, where `t` is a past pair token. Return None for any other tree."""
     if names.pair_token_process is None or not isinstance(tree, syntax.Binary) or tree.operator not in COMPARED:
         return None
@@ -116,11 +72,11 @@ def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Nam
         token = place.locals.get(name.word.text) if isinstance(name, syntax.NameOf) else None
         if token in names.past_tokens and (pair := split_pair(other, place, names)) is not None:
             number, process = (check_expression(part, place, names) for part in pair)
-            if number.type != NAT or process_in(process.type) != names.pair_token_process:
+            if number.type != types.NAT or process_in(process.type) != names.pair_token_process:
                 actual, wanted = f"`({number.type}, {process.type})`", f"`(nat, {names.pair_token_process})`"
                 raise names.report("E0304", f"unexpected type {actual}", other.span, f"expected {wanted}")
             return compare_token_with_pair(
-                Comparison(tree.operator),
+                ir.Comparison(tree.operator),
                 token,
                 (number, process),
                 tree.span,
@@ -130,26 +86,28 @@ def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Nam
     return None
 
 
-def _check_expression(tree: syntax.Expression, place: Context, names: Names, expected: Type | None) -> Expression:
+def _check_expression(
+    tree: syntax.Expression, place: Context, names: Names, expected: types.Type | None
+) -> ir.Expression:
     span = tree.span
     match tree:
         case syntax.Group(inner, _):
             return check_expression(inner, place, names, expected)
         case syntax.Number(value, _):
-            return Constant(value, NAT, span)
+            return ir.Constant(value, types.NAT, span)
         case syntax.Boolean(value, _):
-            return Constant(value, BOOL, span)
+            return ir.Constant(value, types.BOOL, span)
         case syntax.NoneLiteral():
-            if not isinstance(expected, OptionType):
+            if not isinstance(expected, types.OptionType):
                 label = f"expected `{expected}`" if expected else "no option type is expected here"
                 raise names.report("E0303", "`none` is only valid for an option type such as `node?`", span, label)
-            return Constant(None, expected, span)
+            return ir.Constant(None, expected, span)
         case syntax.SelfLiteral():
             if place.kind is None:
                 raise names.report_missing_kind(
                     "E0212", "`self` is not defined here", span, "`self` has no process type here"
                 )
-            return Self(ProcessType(place.kind), span)
+            return ir.Self(types.ProcessType(place.kind), span)
         case syntax.NameOf(word, _):
             return _resolve_name(word, place, names)
         case syntax.SetLiteral(elements, _):
@@ -158,7 +116,7 @@ def _check_expression(tree: syntax.Expression, place: Context, names: Names, exp
             domain_set = check_set(domain, place, names)
             local = bind(variable, domain_set.type.of, place, names)  # type: ignore[union-attr]
             predicate = check_condition(condition, place.with_local(local), names)
-            return Comprehension(local, domain_set, predicate, domain_set.type, span)  # type: ignore[arg-type]
+            return ir.Comprehension(local, domain_set, predicate, domain_set.type, span)  # type: ignore[arg-type]
         case syntax.QuantifiedOver():
             return _check_quantifier(tree, place, names)
         case syntax.MessagesOver():
@@ -168,10 +126,10 @@ def _check_expression(tree: syntax.Expression, place: Context, names: Names, exp
         case syntax.IfThenElse(condition, yes, no, _):
             return _check_conditional(tree, condition, yes, no, place, names, expected)
         case syntax.Unary("not", operand, _):
-            return Not(check_condition(operand, place, names), span)
+            return ir.Not(check_condition(operand, place, names), span)
         case syntax.Unary(_, operand, _):
             negated = check_number(operand, place, names)
-            return Arithmetic(Operator.MINUS, Constant(0, NAT, span), negated, NUMBER, span)
+            return ir.Arithmetic(ir.Operator.MINUS, ir.Constant(0, types.NAT, span), negated, types.NUMBER, span)
         case syntax.Binary():
             return _check_binary(tree, place, names)
         case syntax.IndexOf():
@@ -186,12 +144,12 @@ def _check_expression(tree: syntax.Expression, place: Context, names: Names, exp
             assert_never(tree)
 
 
-def run_all_checks(checks: Iterable[Callable[[], Expression]]) -> list[Expression]:
+def run_all_checks(checks: Iterable[Callable[[], ir.Expression]]) -> list[ir.Expression]:
     """Run all checks and return their results.
 
     Raise `AlreadyReportedError` only at the end, so that no error hides another.
     """
-    results: list[Expression] = []
+    results: list[ir.Expression] = []
     failed = False
     for check in checks:
         try:
@@ -206,62 +164,62 @@ def run_all_checks(checks: Iterable[Callable[[], Expression]]) -> list[Expressio
 # Expressions of a required type --------------------------------------------------------------------------------------
 
 
-def check_condition(tree: syntax.Expression, place: Context, names: Names) -> Expression:
+def check_condition(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a boolean."""
-    expression = check_expression(tree, place, names, BOOL)
-    if not isinstance(expression.type, BoolType):
+    expression = check_expression(tree, place, names, types.BOOL)
+    if not isinstance(expression.type, types.BoolType):
         comparison = type_advice.as_condition(tree, expression.type, names)
         hint = f"write `{comparison}`" if comparison else ""
         raise report_mismatch(expression.type, "bool", tree.span, names, hint, comparison)
     return expression
 
 
-def check_number(tree: syntax.Expression, place: Context, names: Names) -> Expression:
+def check_number(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a number."""
-    expression = check_expression(tree, place, names, NAT)
-    if not is_number(expression.type):
+    expression = check_expression(tree, place, names, types.NAT)
+    if not types.is_number(expression.type):
         help = (
             "this may be `none`, so it can only be compared for equality"
-            if isinstance(expression.type, OptionType)
+            if isinstance(expression.type, types.OptionType)
             else ""
         )
         raise report_mismatch(expression.type, "a number", tree.span, names, help)
     return expression
 
 
-def check_set(tree: syntax.Expression, place: Context, names: Names) -> Expression:
+def check_set(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a set of processes."""
     expression = check_expression(tree, place, names)
-    if not isinstance(expression.type, SetType):
+    if not isinstance(expression.type, types.SetType):
         raise report_mismatch(expression.type, "a set of processes", tree.span, names)
     return expression
 
 
-def process_of(tree: syntax.Expression, place: Context, names: Names) -> Expression:
+def process_of(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a process, or an optional process that is known not to be `none`."""
     expression = check_expression(tree, place, names)
     kind = process_in(expression.type)
-    if isinstance(expression.type, OptionType) and kind is not None and expression in place.known:
+    if isinstance(expression.type, types.OptionType) and kind is not None and expression in place.known:
         return unwrap_option(expression, kind, names)
-    if not isinstance(expression.type, ProcessType):
-        help = "this may be `none`; check `!= none` first" if isinstance(expression.type, OptionType) else ""
+    if not isinstance(expression.type, types.ProcessType):
+        help = "this may be `none`; check `!= none` first" if isinstance(expression.type, types.OptionType) else ""
         raise report_mismatch(expression.type, "a process", tree.span, names, help)
     return expression
 
 
-def check_value(tree: syntax.Expression, of: Type, place: Context, names: Names) -> Expression:
+def check_value(tree: syntax.Expression, of: types.Type, place: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be assignable to type `of`."""
     expression = check_expression(tree, place, names, of)
     if (
-        isinstance(of, ProcessType)
-        and isinstance(expression.type, OptionType)
+        isinstance(of, types.ProcessType)
+        and isinstance(expression.type, types.OptionType)
         and expression.type.of == of
         and expression in place.known
     ):
         return unwrap_option(expression, of, names)
     if not is_assignable(expression.type, of):
         help = ""
-        if isinstance(expression.type, OptionType) and expression.type.of == of:
+        if isinstance(expression.type, types.OptionType) and expression.type.of == of:
             help = f"this may be `none`, which `{of}` does not allow"
         raise report_mismatch(expression.type, f"`{of}`", tree.span, names, help)
     return expression
@@ -269,9 +227,9 @@ def check_value(tree: syntax.Expression, of: Type, place: Context, names: Names)
 
 def check_values(
     trees: Iterable[syntax.Expression], shapes: Iterable[Shape], place: Context, names: Names
-) -> tuple[Expression, ...]:
+) -> tuple[ir.Expression, ...]:
     """Type-check expressions against `shapes`, flattening each record or list into one expression per part."""
-    pairs: list[tuple[syntax.Expression, Type]] = []
+    pairs: list[tuple[syntax.Expression, types.Type]] = []
     for expression, shape in zip(trees, shapes, strict=True):
         if isinstance(shape, CompoundType):
             pairs += zip(extract_parts(expression, shape, place, names), (of for _, of in shape.fields), strict=True)
@@ -283,7 +241,7 @@ def check_values(
 # Names, fields, calls ------------------------------------------------------------------------------------------------
 
 
-def _resolve_name(word: syntax.Word, place: Context, names: Names) -> Expression:
+def _resolve_name(word: syntax.Word, place: Context, names: Names) -> ir.Expression:
     if word.text in place.locals:
         local = place.locals[word.text]
         if local is None:
@@ -293,11 +251,11 @@ def _resolve_name(word: syntax.Word, place: Context, names: Names) -> Expression
     for variable in variables:
         if variable.name == word.text:
             assert place.kind is not None
-            return Read(Self(ProcessType(place.kind), word.span), variable.name, variable.type, word.span)
+            return ir.Read(ir.Self(types.ProcessType(place.kind), word.span), variable.name, variable.type, word.span)
     if word.text in names.values:
-        return Constant(word.text, names.values[word.text], word.span)
+        return ir.Constant(word.text, names.values[word.text], word.span)
     if word.text in names.ordered:
-        return Everyone(SetType(ProcessType(word.text)), word.span)
+        return ir.Everyone(types.SetType(types.ProcessType(word.text)), word.span)
     if word.text in names.broken:
         raise AlreadyReportedError()
     if place.kind and any(timer.name == word.text for timer in names.kinds[place.kind].timers):
@@ -322,13 +280,13 @@ def _resolve_name(word: syntax.Word, place: Context, names: Names) -> Expression
     raise names.report_undeclared("E0201", "variable, value or name", word, known)
 
 
-def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> Expression:
+def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> ir.Expression:
     hint = type_advice.advise_on_qualified_value(tree, place, names)
     if hint:
         raise names.report("E0304", "this is not a process", tree.object.span, "expected a process before `.`", hint)
     process = process_of(tree.object, place, names)
     kind = process.type.kind  # type: ignore[union-attr]
-    if not place.others and not isinstance(process, Self):
+    if not place.others and not isinstance(process, ir.Self):
         raise names.report(
             "E0307",
             "a process can only read its own variables",
@@ -345,15 +303,15 @@ def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> Expressi
         raise names.report_undeclared("E0213", "definition", word, [*names.definition_items, "armed", "elapsed"])
     for variable in names.kinds[kind].variables:
         if variable.name == word.text:
-            return Read(process, variable.name, variable.type, tree.span)
+            return ir.Read(process, variable.name, variable.type, tree.span)
     if word.text in names.broken:
         raise AlreadyReportedError()
     raise names.report_undeclared("E0201", "variable", word, [v.name for v in names.kinds[kind].variables], kind)
 
 
-def _check_map_lookup(tree: syntax.IndexOf, place: Context, names: Names) -> Expression:
+def _check_map_lookup(tree: syntax.IndexOf, place: Context, names: Names) -> ir.Expression:
     mapping = check_expression(tree.object, place, names)
-    if not isinstance(mapping.type, MapType):
+    if not isinstance(mapping.type, types.MapType):
         raise report_mismatch(
             mapping.type,
             "a map",
@@ -362,12 +320,12 @@ def _check_map_lookup(tree: syntax.IndexOf, place: Context, names: Names) -> Exp
             type_advice.advise_on_indexed_state(tree, place, names),
         )
     key = check_value(tree.key, mapping.type.key, place, names)
-    return Entry(mapping, key, mapping.type.value, tree.span)
+    return ir.Entry(mapping, key, mapping.type.value, tree.span)
 
 
 def _check_call(
     function: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
-) -> Expression:
+) -> ir.Expression:
     name = function.text
     if name in names.definition_items or name == "quorum":
         return apply_definition(function, arguments, None, span, place, names)
@@ -389,29 +347,29 @@ def _check_call(
     count(arguments, arities[name], span, name, names, hint)
     match name:
         case "size":
-            return Size(check_set(arguments[0], place, names), NAT, span)
+            return ir.Size(check_set(arguments[0], place, names), types.NAT, span)
         case "min" | "max":
             left, right = run_all_checks([lambda a=a: check_number(a, place, names) for a in arguments])  # type: ignore[misc]
-            operator = Operator.MINIMUM if name == "min" else Operator.MAXIMUM
-            return Arithmetic(operator, left, right, sum_type(operator, left, right), span)
+            operator = ir.Operator.MINIMUM if name == "min" else ir.Operator.MAXIMUM
+            return ir.Arithmetic(operator, left, right, sum_type(operator, left, right), span)
         case "successor" | "predecessor":
             process = process_of(arguments[0], place, names)
-            assert isinstance(process.type, ProcessType)
+            assert isinstance(process.type, types.ProcessType)
             expect_order(process.type, span, "", names)
-            return Neighbour(process, 1 if name == "successor" else -1, process.type, span)
+            return ir.Neighbour(process, 1 if name == "successor" else -1, process.type, span)
         case "next":
             if not place.steps:
                 raise names.report("E0310", "`next` is only allowed in `step` properties", span, "not allowed here")
             next_place = Context(place.kind, place.locals, place.others, False, place.observes)
             operand = check_expression(arguments[0], next_place, names)
-            return Next(operand, operand.type, span)
+            return ir.Next(operand, operand.type, span)
         case "up":
             _require_property(name, span, place, names)
-            return IsUp(process_of(arguments[0], place, names), span)
+            return ir.IsUp(process_of(arguments[0], place, names), span)
         case "paused":
             _require_property(name, span, place, names)
             _require_timed(name, span, names)
-            return IsPaused(process_of(arguments[0], place, names), span)
+            return ir.IsPaused(process_of(arguments[0], place, names), span)
         case _:
             if place.kind is None:
                 raise names.report_missing_kind(
@@ -421,7 +379,7 @@ def _check_call(
                     "",
                     f"call it on a process, as in `n.{name}(...)`",
                 )
-            return _check_timer_query(name, arguments, Self(ProcessType(place.kind), span), span, place, names)
+            return _check_timer_query(name, arguments, ir.Self(types.ProcessType(place.kind), span), span, place, names)
 
 
 MAX_TIMER_TICKS = 1 << 20
@@ -431,11 +389,11 @@ MAX_TIMER_TICKS = 1 << 20
 def _check_timer_query(
     name: str,
     arguments: tuple[syntax.Expression, ...],
-    process: Expression,
+    process: ir.Expression,
     span: Span,
     place: Context,
     names: Names,
-) -> Expression:
+) -> ir.Expression:
     """Type-check `armed(timer)` or `elapsed(timer)` for a process."""
     _require_property(name, span, place, names)
     count(arguments, 1, span, name, names)
@@ -447,9 +405,9 @@ def _check_timer_query(
     if all(declared.name != timer.text for declared in kind.timers):
         raise names.report_undeclared("E0214", "timer", timer, [declared.name for declared in kind.timers])
     if name == "armed":
-        return IsArmed(process, timer.text, span)
+        return ir.IsArmed(process, timer.text, span)
     _require_timed(name, span, names)
-    return ElapsedTicks(process, timer.text, IntType(-1, MAX_TIMER_TICKS), span)
+    return ir.ElapsedTicks(process, timer.text, types.IntType(-1, MAX_TIMER_TICKS), span)
 
 
 def _require_timed(name: str, span: Span, names: Names) -> None:
@@ -466,13 +424,13 @@ def _require_property(name: str, span: Span, place: Context, names: Names) -> No
 
 
 def _check_set_literal(
-    elements: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names, expected: Type | None
-) -> Expression:
+    elements: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names, expected: types.Type | None
+) -> ir.Expression:
     if not elements:
-        if not isinstance(expected, SetType):
+        if not isinstance(expected, types.SetType):
             label = f"expected `{expected}`" if expected else "the element type cannot be inferred"
             raise names.report("E0303", "`{}` is only valid where a set of processes is expected", span, label)
-        return Constant(frozenset(), expected, span)
+        return ir.Constant(frozenset(), expected, span)
     if len(elements) == 1:
         sole_element = check_expression(elements[0], place, names)
         of = process_in(sole_element.type)
@@ -480,16 +438,16 @@ def _check_set_literal(
             return to_singleton_set(sole_element, of, names)
     members = run_all_checks([lambda e=e: process_of(e, place, names) for e in elements])  # type: ignore[misc]
     kind = members[0].type
-    assert isinstance(kind, ProcessType)
+    assert isinstance(kind, types.ProcessType)
     for element, written in zip(members, elements, strict=True):
         if element.type != kind:
             raise report_mismatch(element.type, f"`{kind}`, like the first element", written.span, names)
-    return SetOf(tuple(members), SetType(kind), span)
+    return ir.SetOf(tuple(members), types.SetType(kind), span)
 
 
-def _check_quantifier(tree: syntax.QuantifiedOver, place: Context, names: Names) -> Expression:
+def _check_quantifier(tree: syntax.QuantifiedOver, place: Context, names: Names) -> ir.Expression:
     domain = check_set(tree.domain, place, names)
-    assert isinstance(domain.type, SetType)
+    assert isinstance(domain.type, types.SetType)
     inner, locals = place, []
     for word in tree.variables:
         local = bind(word, domain.type.of, inner, names)
@@ -497,7 +455,7 @@ def _check_quantifier(tree: syntax.QuantifiedOver, place: Context, names: Names)
         inner = inner.with_local(local)
     body = check_condition(tree.body, inner, names)
     for local in reversed(locals):
-        body = Quantification(Quantifier(tree.quantifier), local, domain, body, tree.span)
+        body = ir.Quantification(ir.Quantifier(tree.quantifier), local, domain, body, tree.span)
     return body
 
 
@@ -507,25 +465,25 @@ def _require_state_property(what: str, span: Span, place: Context, names: Names)
         raise names.report("E0310", f"cannot quantify over {what} here", span, label)
 
 
-def _check_message_quantifier(written: syntax.MessagesOver, place: Context, names: Names) -> Expression:
+def _check_message_quantifier(written: syntax.MessagesOver, place: Context, names: Names) -> ir.Expression:
     _require_state_property("messages in flight", written.message.span, place, names)
     declared = _resolve_message(written.message, names)
     inner = place
 
-    def bind_endpoint(word: syntax.Word, of: Type) -> Local:
+    def bind_endpoint(word: syntax.Word, of: types.Type) -> ir.Local:
         nonlocal inner
         local = bind(word, of, inner, names)
         inner = inner.with_local(local)
         return local
 
-    def bind_payload(message: Message, words: tuple[syntax.Word, ...], word: syntax.Word) -> tuple[Local, ...]:
+    def bind_payload(message: ir.Message, words: tuple[syntax.Word, ...], word: syntax.Word) -> tuple[ir.Local, ...]:
         nonlocal inner
         locals, inner = bind_message_parameters(message, word, words, word.span, inner, names)
         return locals
 
     parameters = bind_payload(declared, written.names, written.message)
-    sender = bind_endpoint(written.sender, ProcessType(declared.sender))
-    receiver = bind_endpoint(written.receiver, ProcessType(declared.receiver))
+    sender = bind_endpoint(written.sender, types.ProcessType(declared.sender))
+    receiver = bind_endpoint(written.receiver, types.ProcessType(declared.receiver))
     later = None
     if written.later is not None:
         _, word, words = written.later
@@ -537,30 +495,30 @@ def _check_message_quantifier(written: syntax.MessagesOver, place: Context, name
             )
         later = (word.text, bind_payload(second, words, word))
     body = check_condition(written.body, inner, names)
-    quantifier = Quantifier(written.quantifier)
+    quantifier = ir.Quantifier(written.quantifier)
     is_beside = written.later is not None and written.later[0] == "beside"
-    return MessageQuantification(
+    return ir.MessageQuantification(
         quantifier, declared.name, parameters, sender, receiver, body, later, written.span, is_beside=is_beside
     )
 
 
 def bind_message_parameters(
-    message: Message, word: syntax.Word, given: tuple[syntax.Word, ...], span: Span, place: Context, names: Names
-) -> tuple[tuple[Local, ...], Context]:
+    message: ir.Message, word: syntax.Word, given: tuple[syntax.Word, ...], span: Span, place: Context, names: Names
+) -> tuple[tuple[ir.Local, ...], Context]:
     """Bind the names in `given` to a message's parameters, and return the new locals and the extended scope."""
     carried = names.carried.get(message.name, message.parameters)
     if len(given) != len(carried):
         signature = ", ".join(name for name, _ in carried)
         problem = f"`{word}` has {format_argument_count(len(carried))}, not {len(given)}"
         raise names.report("E0311", problem, span, f"expected `{word}({signature})`")
-    parameters: list[Local] = []
+    parameters: list[ir.Local] = []
     for name, (_, shape) in zip(given, carried, strict=True):
         locals, place = bind_all(name, shape, place, names)
         parameters += locals
     return tuple(parameters), place
 
 
-def _resolve_message(word: syntax.Word, names: Names) -> Message:
+def _resolve_message(word: syntax.Word, names: Names) -> ir.Message:
     if word.text not in names.messages:
         if word.text in names.broken:
             raise AlreadyReportedError()
@@ -568,18 +526,18 @@ def _resolve_message(word: syntax.Word, names: Names) -> Message:
     return names.messages[word.text]
 
 
-def _check_leader_quantifier(tree: syntax.LeadersOver, place: Context, names: Names) -> Expression:
+def _check_leader_quantifier(tree: syntax.LeadersOver, place: Context, names: Names) -> ir.Expression:
     _require_state_property("past leaders", tree.process.span, place, names)
     if names.leading is None and names.has_leader:
         raise AlreadyReportedError()
     if names.leading is None:
         raise names.report("E0316", "`led with` needs a `leader` declaration", tree.process.span, "this spec has none")
-    process = bind(tree.process, ProcessType(names.leading), place, names)
+    process = bind(tree.process, types.ProcessType(names.leading), place, names)
     inner = place.with_local(process)
-    token = bind(tree.token, NAT, inner, names)
+    token = bind(tree.token, types.NAT, inner, names)
     names.past_tokens.add(token)
     body = check_condition(tree.body, inner.with_local(token), names)
-    return LeaderQuantification(Quantifier(tree.quantifier), process, token, body, tree.span)
+    return ir.LeaderQuantification(ir.Quantifier(tree.quantifier), process, token, body, tree.span)
 
 
 def _check_conditional(
@@ -589,8 +547,8 @@ def _check_conditional(
     no: syntax.Expression,
     place: Context,
     names: Names,
-    expected: Type | None,
-) -> Expression:
+    expected: types.Type | None,
+) -> ir.Expression:
     test = check_condition(condition, place, names)
     then, otherwise = place.narrow(find_narrowed_options(test, True)), place.narrow(find_narrowed_options(test, False))
     if expected is None and _needs_expected_type(yes) and not _needs_expected_type(no):
@@ -602,12 +560,12 @@ def _check_conditional(
     for of in (
         yes_value.type,
         no_value.type,
-        OptionType(yes_value.type) if is_scalar(yes_value.type) else yes_value.type,
+        types.OptionType(yes_value.type) if is_scalar(yes_value.type) else yes_value.type,
     ):
         if is_assignable(yes_value.type, of) and is_assignable(no_value.type, of):
-            if is_number(of):
-                of = NAT if is_natural(yes_value) and is_natural(no_value) else NUMBER
-            return Conditional(test, yes_value, no_value, of, tree.span)
+            if types.is_number(of):
+                of = types.NAT if is_natural(yes_value) and is_natural(no_value) else types.NUMBER
+            return ir.Conditional(test, yes_value, no_value, of, tree.span)
     raise report_mismatch(no_value.type, f"`{yes_value.type}`, to match the `then` branch", no.span, names)
 
 
@@ -618,55 +576,55 @@ def _needs_expected_type(tree: syntax.Expression) -> bool:
     return isinstance(tree, syntax.NoneLiteral) or (isinstance(tree, syntax.SetLiteral) and not tree.elements)
 
 
-COMPARISONS = {c.value: c for c in Comparison}
-CONNECTIVES = {c.value: c for c in Connective}
+COMPARISONS = {c.value: c for c in ir.Comparison}
+CONNECTIVES = {c.value: c for c in ir.Connective}
 
 
-def _check_binary(tree: syntax.Binary, place: Context, names: Names) -> Expression:
+def _check_binary(tree: syntax.Binary, place: Context, names: Names) -> ir.Expression:
     operator, span = tree.operator, tree.span
     if operator in CONNECTIVES:
         connective, right_place = CONNECTIVES[operator], place
-        left: Expression | None = None
+        left: ir.Expression | None = None
         with suppress(AlreadyReportedError):  # Check the right operand even if the left one is invalid.
             left = check_condition(tree.left, place, names)
             # Evaluation short-circuits, so the right operand can assume that the left one did not decide the result.
-            right_place = place.narrow(find_narrowed_options(left, connective is not Connective.OR))
+            right_place = place.narrow(find_narrowed_options(left, connective is not ir.Connective.OR))
         right = check_condition(tree.right, right_place, names)
         if left is None:
             raise AlreadyReportedError()
-        return Logical(connective, left, right, span)
+        return ir.Logical(connective, left, right, span)
     if operator in ("in", "not in"):
         member = _check_membership(tree, place, names)
-        return Not(member, span) if operator == "not in" else member
+        return ir.Not(member, span) if operator == "not in" else member
     left, right = _check_operands(tree, place, names)
     if operator in ("==", "!="):
         if not (is_assignable(left.type, right.type) or is_assignable(right.type, left.type)):
             raise report_mismatch(right.type, f"`{left.type}`, to match the left side", tree.right.span, names)
-        return Compare(COMPARISONS[operator], left, right, span)
-    has_set_operand = isinstance(left.type, SetType) or isinstance(right.type, SetType)
+        return ir.Compare(COMPARISONS[operator], left, right, span)
+    has_set_operand = isinstance(left.type, types.SetType) or isinstance(right.type, types.SetType)
     if operator in COMPARISONS:
         if has_set_operand and operator in ("<=", ">="):
             expect_same_set(left, right, tree, names)
-            return Subset(left, right, span) if operator == "<=" else Subset(right, left, span)
+            return ir.Subset(left, right, span) if operator == "<=" else ir.Subset(right, left, span)
         kind = process_in(left.type)
         if kind is not None and kind == process_in(right.type):
             expect_order(kind, span, "expected `==` or `!=`", names)
             return compare_processes(COMPARISONS[operator], left, right, span, names.create_local)
         expect_numbers(left, right, tree, names)
-        return Compare(COMPARISONS[operator], left, right, span)
+        return ir.Compare(COMPARISONS[operator], left, right, span)
     if has_set_operand and operator in ("+", "-", "&"):
         expect_same_set(left, right, tree, names)
-        assert isinstance(left.type, SetType)
-        return SetOperation(SetOperator(operator), left, right, left.type, span)
+        assert isinstance(left.type, types.SetType)
+        return ir.SetOperation(ir.SetOperator(operator), left, right, left.type, span)
     if operator == "&":
         raise report_mismatch(
             left.type, "a set, because `&` is set intersection", tree.left.span, names, "did you mean `and`?"
         )
     expect_numbers(left, right, tree, names)
-    return Arithmetic(Operator(operator), left, right, sum_type(Operator(operator), left, right), span)
+    return ir.Arithmetic(ir.Operator(operator), left, right, sum_type(ir.Operator(operator), left, right), span)
 
 
-def _check_operands(tree: syntax.Binary, place: Context, names: Names) -> tuple[Expression, Expression]:
+def _check_operands(tree: syntax.Binary, place: Context, names: Names) -> tuple[ir.Expression, ir.Expression]:
     """Type-check both operands, using the type of one as the expected type of the other."""
     if _needs_expected_type(tree.left) and not _needs_expected_type(tree.right):
         right = check_expression(tree.right, place, names)
@@ -680,7 +638,7 @@ def _check_operands(tree: syntax.Binary, place: Context, names: Names) -> tuple[
     return left, check_expression(tree.right, place, names, left.type)
 
 
-def _check_membership(tree: syntax.Binary, place: Context, names: Names) -> Expression:
+def _check_membership(tree: syntax.Binary, place: Context, names: Names) -> ir.Expression:
     element = check_expression(tree.left, place, names)
     if isinstance(tree.right, syntax.SetLiteral) and tree.right.elements:
         elements = tree.right.elements
@@ -688,11 +646,11 @@ def _check_membership(tree: syntax.Binary, place: Context, names: Names) -> Expr
         for alternative, text in zip(alternatives, elements, strict=True):
             if not (is_assignable(alternative.type, element.type) or is_assignable(element.type, alternative.type)):
                 raise report_mismatch(alternative.type, f"`{element.type}`", text.span, names)
-        return OneOf(element, tuple(alternatives), tree.span)
-    inner = element.type.of if isinstance(element.type, OptionType) else element.type
-    if not isinstance(inner, ProcessType):
+        return ir.OneOf(element, tuple(alternatives), tree.span)
+    inner = element.type.of if isinstance(element.type, types.OptionType) else element.type
+    if not isinstance(inner, types.ProcessType):
         raise report_mismatch(element.type, "a process, because sets contain only processes", tree.left.span, names)
-    right = check_expression(tree.right, place, names, SetType(inner))
-    if right.type != SetType(inner):
+    right = check_expression(tree.right, place, names, types.SetType(inner))
+    if right.type != types.SetType(inner):
         raise report_mismatch(right.type, f"`set of {inner}`", tree.right.span, names)
-    return Member(element, right, tree.span)
+    return ir.Member(element, right, tree.span)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, TypeVar
 
+from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.compound import CompoundType, flatten_parameters
 from oneleader.spec.declarations import bind_all, resolve_shape
@@ -15,20 +16,6 @@ from oneleader.spec.names import (
     bind,
 )
 from oneleader.spec.narrowing import find_narrowed_options
-from oneleader.spec.protocol import (
-    Choose,
-    Event,
-    Handler,
-    Local,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Procedure,
-    Statement,
-    Wait,
-)
 from oneleader.spec.statements import all_statements, check_block
 from oneleader.spec.types import NAT, MapType, NatType, ProcessType, SetType
 
@@ -36,7 +23,7 @@ Item = TypeVar("Item", bound=syntax.Item)
 Made = TypeVar("Made")
 
 
-def check_procedure(item: syntax.ProcedureItem, names: Names) -> Procedure:
+def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
     """Type-check the body of a declared procedure. Raise `AlreadyReportedError` if it is invalid."""
     if item.name.text not in names.procedures or names.procedures[item.name.text][0] is not item:
         raise AlreadyReportedError()
@@ -49,10 +36,10 @@ def check_procedure(item: syntax.ProcedureItem, names: Names) -> Procedure:
         raise AlreadyReportedError()
     _reject_wait(body.statements, names)
     _reject_choose(body.statements, names, "move `choose` to the calling handler, and pass the result as an argument")
-    return Procedure(item.name.text, kind, parameters, body.statements, item.name.span)
+    return ir.Procedure(item.name.text, kind, parameters, body.statements, item.name.span)
 
 
-def check_handler(item: syntax.HandlerItem, names: Names) -> Handler:
+def check_handler(item: syntax.HandlerItem, names: Names) -> ir.Handler:
     """Type-check a handler and register its coverage point. Raise `AlreadyReportedError` if it is invalid."""
     kind, event, place = _check_event(item, names)
     guard = None
@@ -69,30 +56,30 @@ def check_handler(item: syntax.HandlerItem, names: Names) -> Handler:
     )
     if guard_failed or not body.ok:
         raise AlreadyReportedError()
-    handler = Handler(kind, event, guard, body.statements, point, item.head)
-    if isinstance(event, OnStart):
+    handler = ir.Handler(kind, event, guard, body.statements, point, item.head)
+    if isinstance(event, ir.OnStart):
         _reject_choose(body.statements, names, "`on start` cannot use `choose`; use an `action` that runs once")
     choice_count = len(handler.choices)
-    if any(not isinstance(statement, Choose) for statement in body.statements[:choice_count]):
+    if any(not isinstance(statement, ir.Choose) for statement in body.statements[:choice_count]):
         choice_count = 0
     _reject_choose(body.statements[choice_count:], names, "move it before the handler's other statements")
-    if not (handler.waits and isinstance(event, OnMessage)):
+    if not (handler.waits and isinstance(event, ir.OnMessage)):
         _reject_wait(body.statements, names)
     return handler
 
 
-def _reject_choose(body: tuple[Statement, ...], names: Names, hint: str) -> None:
+def _reject_choose(body: tuple[ir.Statement, ...], names: Names, hint: str) -> None:
     """Report an error with `hint` and raise `AlreadyReportedError` if the block contains a `choose`."""
     for statement in all_statements(body):
-        if isinstance(statement, Choose):
+        if isinstance(statement, ir.Choose):
             label = "expected at the start of an action, input, timeout or message handler"
             raise names.report("E0410", "`choose` must come first in its handler", statement.span, label, hint)
 
 
-def _reject_wait(body: tuple[Statement, ...], names: Names) -> None:
+def _reject_wait(body: tuple[ir.Statement, ...], names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` if the block contains a `wait`."""
     for statement in all_statements(body):
-        if isinstance(statement, Wait):
+        if isinstance(statement, ir.Wait):
             hint = "use `on MESSAGE(...) from NAME if CONDITION: wait`"
             raise names.report(
                 "E0409",
@@ -107,7 +94,7 @@ class _CheckedEvent(NamedTuple):
     """The event of a handler, with its process type and initial scope."""
 
     kind: str
-    event: Event
+    event: ir.Event
     context: Context
 
 
@@ -116,7 +103,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
     match item.event:
         case "start":
             kind = names.resolve_optional_kind(item.kind, item.head, "handler")
-            return _CheckedEvent(kind, OnStart(), Context(kind, {}))
+            return _CheckedEvent(kind, ir.OnStart(), Context(kind, {}))
         case "timeout":
             assert item.name is not None
             owners = [k.name for k in names.kinds.values() if any(t.name == item.name.text for t in k.timers)]
@@ -134,7 +121,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
                     "",
                     f"add `at {owners[0]}`",
                 )
-            return _CheckedEvent(owners[0], OnTimeout(item.name.text), Context(owners[0], {}))
+            return _CheckedEvent(owners[0], ir.OnTimeout(item.name.text), Context(owners[0], {}))
         case "message":
             assert item.name is not None and item.sender is not None
             if item.name.text in names.broken:
@@ -145,7 +132,7 @@ def _check_event(item: syntax.HandlerItem, names: Names) -> _CheckedEvent:
         case "action":
             assert item.name is not None
             kind = names.resolve_optional_kind(item.kind, item.name.span, "action")
-            return _CheckedEvent(kind, OnAction(item.name.text), Context(kind, {}))
+            return _CheckedEvent(kind, ir.OnAction(item.name.text), Context(kind, {}))
         case _:
             assert item.name is not None
             return _check_input_event(item, item.name, names)
@@ -158,13 +145,13 @@ def _check_message_event(
     words = tuple(word for word in item.parameters if isinstance(word, syntax.Word))
     locals, place = bind_message_parameters(message, name, words, item.head, Context(message.receiver, {}), names)
     origin = bind(sender, ProcessType(message.sender), place, names)
-    return _CheckedEvent(message.receiver, OnMessage(name.text, locals, origin), place.with_local(origin))
+    return _CheckedEvent(message.receiver, ir.OnMessage(name.text, locals, origin), place.with_local(origin))
 
 
 def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names) -> _CheckedEvent:
     kind = names.resolve_optional_kind(item.kind, name.span, "input")
     place = Context(kind, {})
-    parameters: list[Local] = []
+    parameters: list[ir.Local] = []
     for parameter in item.parameters:
         assert isinstance(parameter, syntax.Parameter)
         shape = resolve_shape(parameter.type, names)
@@ -179,4 +166,4 @@ def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names
                 )
         locals, place = bind_all(parameter.name, shape, place, names)
         parameters += locals
-    return _CheckedEvent(kind, OnInput(name.text, tuple(parameters)), place)
+    return _CheckedEvent(kind, ir.OnInput(name.text, tuple(parameters)), place)

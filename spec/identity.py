@@ -27,81 +27,12 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, TypeAlias, TypeVar, assert_never
 
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comprehension,
-    Conditional,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Event,
-    Everyone,
-    Expression,
-    For,
-    Handler,
-    If,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    Leader,
-    LeaderQuantification,
-    Let,
-    Local,
-    Logical,
-    Member,
-    Message,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OnAction,
-    OneOf,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Pass,
-    ProcessKind,
-    Protocol,
-    Quantification,
-    Read,
-    Reset,
-    Self,
-    Send,
-    SetOf,
-    SetOperation,
-    Size,
-    Statement,
-    Stop,
-    Subset,
-    Timer,
-    Unreachable,
-    Variable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 FORM: Final = 1
 
@@ -231,7 +162,7 @@ class _ProtocolEncoder:
             None if protocol.leader is None else self._encode_leader(protocol.leader),
         ]
 
-    def _encode_kind(self, kind: ProcessKind) -> Form:
+    def _encode_kind(self, kind: ir.ProcessKind) -> Form:
         timed = self._protocol.timed
         return [
             kind.name,
@@ -250,21 +181,21 @@ class _ProtocolEncoder:
             groups.setdefault(key, []).append(self._encode_handler(handler))
         return [[key, groups[key]] for key in sorted(groups)]
 
-    def _encode_handler(self, handler: Handler) -> Form:
+    def _encode_handler(self, handler: ir.Handler) -> Form:
         body = _BodyEncoder(self)
         match handler.event:
-            case OnMessage(_, parameters, sender):
+            case ir.OnMessage(_, parameters, sender):
                 bindings: Form = [body.local(sender), *map(body.local, parameters)]
-            case OnInput(_, parameters):
+            case ir.OnInput(_, parameters):
                 bindings = body.parameters(parameters)
-            case OnStart() | OnTimeout() | OnAction():
+            case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
                 bindings = []
             case _:
                 assert_never(handler.event)
         guard = None if handler.guard is None else body.expression(handler.guard)
         return [bindings, guard, body.statements(handler.body)]
 
-    def _encode_leader(self, leader: Leader) -> Form:
+    def _encode_leader(self, leader: ir.Leader) -> Form:
         body, confirmed = _BodyEncoder(self), leader.confirmed_by
         defined = [
             definition.name
@@ -303,98 +234,98 @@ class _BodyEncoder:
         self._protocol_encoder = whole
         self._numbers: dict[int, int] = {}
 
-    def local(self, local: Local) -> int:
+    def local(self, local: ir.Local) -> int:
         return self._numbers.setdefault(local.identity, len(self._numbers))
 
-    def parameters(self, parameters: Iterable[Local]) -> Form:
+    def parameters(self, parameters: Iterable[ir.Local]) -> Form:
         return [[self.local(parameter), type_form(parameter.type)] for parameter in parameters]
 
-    def statements(self, body: Iterable[Statement]) -> Form:
+    def statements(self, body: Iterable[ir.Statement]) -> Form:
         return [self._encode_statement(statement) for statement in body]
 
-    def _encode_statement(self, statement: Statement) -> Form:
+    def _encode_statement(self, statement: ir.Statement) -> Form:
         match statement:
-            case Assign(variable, key, value):
+            case ir.Assign(variable, key, value):
                 return ["assign", variable, self._encode_optional(key), self.expression(value)]
-            case If(arms):
+            case ir.If(arms):
                 return ["if", [[self._encode_optional(arm.condition), self.statements(arm.body)] for arm in arms]]
-            case Send(message, arguments, receiver):
+            case ir.Send(message, arguments, receiver):
                 return ["send", message, self._encode_all(arguments), self.expression(receiver)]
-            case Broadcast(message, arguments):
+            case ir.Broadcast(message, arguments):
                 return ["broadcast", message, self._encode_all(arguments)]
-            case Reset(timer=timer, since=since):
+            case ir.Reset(timer=timer, since=since):
                 return ["reset", timer, since]
-            case Stop(timer):
+            case ir.Stop(timer):
                 return ["stop", timer]
-            case Let(local, value):
+            case ir.Let(local, value):
                 return ["let", self.expression(value), self.local(local)]
-            case For(variable, domain, body):
+            case ir.For(variable, domain, body):
                 return ["for", self.expression(domain), self.local(variable), self.statements(body)]
-            case Call(procedure, arguments):
+            case ir.Call(procedure, arguments):
                 return ["call", self._protocol_encoder.procedure(procedure), self._encode_all(arguments)]
-            case Pass():
+            case ir.Pass():
                 return ["pass"]
-            case Assert(condition):
+            case ir.Assert(condition):
                 return ["assert", self.expression(condition)]
-            case Unreachable():
+            case ir.Unreachable():
                 return ["unreachable"]
-            case Choose(local, domain):
+            case ir.Choose(local, domain):
                 return ["choose", self.expression(domain), self.local(local)]
-            case Wait():
+            case ir.Wait():
                 return ["wait"]
             case _:
                 assert_never(statement)
 
-    def _encode_all(self, parts: Iterable[Expression]) -> Form:
+    def _encode_all(self, parts: Iterable[ir.Expression]) -> Form:
         return [self.expression(part) for part in parts]
 
-    def _encode_optional(self, part: Expression | None) -> Form:
+    def _encode_optional(self, part: ir.Expression | None) -> Form:
         return None if part is None else self.expression(part)
 
-    def expression(self, expression: Expression) -> Form:
+    def expression(self, expression: ir.Expression) -> Form:
         write = self.expression
         match expression:
-            case Constant(value):
+            case ir.Constant(value):
                 return ["constant", _encode_literal(value)]
-            case Local():
+            case ir.Local():
                 return ["local", self.local(expression)]
-            case Self():
+            case ir.Self():
                 return ["self"]
-            case Read(process, variable):
+            case ir.Read(process, variable):
                 return ["read", write(process), variable]
-            case Entry(of, key):
+            case ir.Entry(of, key):
                 return ["entry", write(of), write(key)]
-            case Not(operand):
+            case ir.Not(operand):
                 return ["not", write(operand)]
-            case Logical(connective, left, right):
+            case ir.Logical(connective, left, right):
                 return [connective.value, write(left), write(right)]
-            case Compare(comparison, left, right):
+            case ir.Compare(comparison, left, right):
                 return [comparison.value, write(left), write(right)]
-            case Arithmetic(operator, left, right):
+            case ir.Arithmetic(operator, left, right):
                 return [operator.value, write(left), write(right)]
-            case OneOf(value, alternatives):
+            case ir.OneOf(value, alternatives):
                 return ["one of", write(value), self._encode_all(alternatives)]
-            case Member(element, of):
+            case ir.Member(element, of):
                 return ["member", write(element), write(of)]
-            case Subset(left, right):
+            case ir.Subset(left, right):
                 return ["subset", write(left), write(right)]
-            case SetOf(elements):
+            case ir.SetOf(elements):
                 return ["set", self._encode_all(elements)]
-            case Everyone(of):
+            case ir.Everyone(of):
                 return ["everyone", type_form(of)]
-            case Comprehension(variable, domain, condition):
+            case ir.Comprehension(variable, domain, condition):
                 return ["filtered", write(domain), self.local(variable), write(condition)]
-            case SetOperation(operator, left, right):
+            case ir.SetOperation(operator, left, right):
                 return [f"set {operator.value}", write(left), write(right)]
-            case Size(of):
+            case ir.Size(of):
                 return ["size", write(of)]
-            case Quantification(quantifier, variable, domain, body):
+            case ir.Quantification(quantifier, variable, domain, body):
                 return [quantifier.value, write(domain), self.local(variable), write(body)]
-            case Conditional(condition, yes, no):
+            case ir.Conditional(condition, yes, no):
                 return ["conditional", write(condition), write(yes), write(no)]
-            case Neighbour(process, offset):
+            case ir.Neighbour(process, offset):
                 return ["neighbour", write(process), offset]
-            case Apply(definition, process, arguments):
+            case ir.Apply(definition, process, arguments):
                 return [
                     "apply",
                     self._protocol_encoder.definition(definition),
@@ -402,78 +333,78 @@ class _BodyEncoder:
                     self._encode_all(arguments),
                 ]
             case (
-                IsArmed()
-                | IsUp()
-                | ElapsedTicks()
-                | IsPaused()
-                | Next()
-                | MessageQuantification()
-                | LeaderQuantification()
+                ir.IsArmed()
+                | ir.IsUp()
+                | ir.ElapsedTicks()
+                | ir.IsPaused()
+                | ir.Next()
+                | ir.MessageQuantification()
+                | ir.LeaderQuantification()
             ):
                 raise ValueError(f"no step can ask for a {type(expression).__name__}")
             case _:
                 assert_never(expression)
 
 
-DeclarationT = TypeVar("DeclarationT", ProcessKind, Message, Variable, Timer)
+DeclarationT = TypeVar("DeclarationT", ir.ProcessKind, ir.Message, ir.Variable, ir.Timer)
 
 
 def _sort_by_name(declared: Iterable[DeclarationT]) -> list[DeclarationT]:
     return sorted(declared, key=lambda declaration: declaration.name)
 
 
-def _encode_event(event: Event) -> list[str]:
+def _encode_event(event: ir.Event) -> list[str]:
     match event:
-        case OnStart():
+        case ir.OnStart():
             return ["start"]
-        case OnTimeout(timer):
+        case ir.OnTimeout(timer):
             return ["timeout", timer]
-        case OnMessage(message):
+        case ir.OnMessage(message):
             return ["message", message]
-        case OnInput(name):
+        case ir.OnInput(name):
             return ["input", name]
-        case OnAction(name):
+        case ir.OnAction(name):
             return ["action", name]
         case _:
             assert_never(event)
 
 
-def _encode_configured_value(variable: Variable) -> list[Form]:
+def _encode_configured_value(variable: ir.Variable) -> list[Form]:
     """Return a marker if the initial value comes from the configuration, as for `given` and `founders`."""
     if variable.given:
         return [variable.given.value]
     return [FOUNDERS] if variable.founders else []
 
 
-def _encode_message(message: Message) -> Form:
+def _encode_message(message: ir.Message) -> Form:
     return [message.name, message.sender, message.receiver, [type_form(of) for _, of in message.parameters]]
 
 
-def type_form(of: Type) -> Form:
+def type_form(of: types.Type) -> Form:
     """Return the canonical form of a type, which ignores an enumeration's name and the order of its values."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return "bool"
-        case NatType():
+        case types.NatType():
             return "nat"
-        case NumberType():
+        case types.NumberType():
             return "number"
-        case EnumType(values):
+        case types.EnumType(values):
             return ["enumeration", sorted(values)]
-        case IntType(low, high):
+        case types.IntType(low, high):
             return ["int", low, high]
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return ["process", kind]
-        case OptionType(inner):
+        case types.OptionType(inner):
             return ["option", type_form(inner)]
-        case SetType(inner):
+        case types.SetType(inner):
             return ["set", type_form(inner)]
-        case MapType(key, inner):
+        case types.MapType(key, inner):
             return ["map", type_form(key), type_form(inner)]
         case _:
             assert_never(of)
 
 
-def _encode_literal(value: Value) -> Form:
+def _encode_literal(value: types.Value) -> Form:
     """Encode a literal. The only set literal is the empty set."""
     return [] if value == frozenset() else value

@@ -5,19 +5,7 @@ from __future__ import annotations
 from typing import Protocol as Interface
 from typing import assert_never
 
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Conditional,
-    Constant,
-    Entry,
-    Expression,
-    Local,
-    Operator,
-    Read,
-    Size,
-    Variable,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.types import IntType
 
 Interval = tuple[int, int]
@@ -27,18 +15,18 @@ ZERO_INTERVAL: Interval = (0, 0)
 class BoundsSource(Interface):
     """A source of bounds for the leaves of an expression."""
 
-    def local(self, local: Local) -> Interval: ...
+    def local(self, local: ir.Local) -> Interval: ...
 
-    def variable(self, read: Read) -> Interval: ...
+    def variable(self, read: ir.Read) -> Interval: ...
 
-    def call_interval(self, definition: Apply) -> Interval: ...
+    def call_interval(self, definition: ir.Apply) -> Interval: ...
 
-    def max_size(self, of: Size) -> int:
+    def max_size(self, of: ir.Size) -> int:
         """Return the maximum number of elements of the set."""
         ...
 
 
-def initial_interval(variable: Variable) -> Interval:
+def initial_interval(variable: ir.Variable) -> Interval:
     """Return the interval of a numeric variable's possible initial values."""
     if variable.given is not None and isinstance(variable.type, IntType):
         return variable.type.low, variable.type.high
@@ -46,24 +34,24 @@ def initial_interval(variable: Variable) -> Interval:
     return initial, initial
 
 
-def interval_of(expression: Expression, known: BoundsSource) -> Interval:
+def interval_of(expression: ir.Expression, known: BoundsSource) -> Interval:
     """Return an interval that contains every value of the expression. It may be loose, as conditions are ignored."""
     match expression:
-        case Constant(value):
+        case ir.Constant(value):
             return ZERO_INTERVAL if value is None else (int(value), int(value))
-        case Local():
+        case ir.Local():
             return known.local(expression)
-        case Read():
+        case ir.Read():
             return known.variable(expression)
-        case Entry():
+        case ir.Entry():
             return interval_of(expression.map, known)
-        case Size():
+        case ir.Size():
             return 0, known.max_size(expression)
-        case Conditional():
+        case ir.Conditional():
             return hull(interval_of(expression.yes, known), interval_of(expression.no, known))
-        case Apply():
+        case ir.Apply():
             return known.call_interval(expression)
-        case Arithmetic():
+        case ir.Arithmetic():
             return _apply_operator(
                 expression.operator, interval_of(expression.left, known), interval_of(expression.right, known)
             )
@@ -71,18 +59,18 @@ def interval_of(expression: Expression, known: BoundsSource) -> Interval:
             raise TypeError(f"not a number: {expression}")
 
 
-def _apply_operator(operator: Operator, left: Interval, right: Interval) -> Interval:
+def _apply_operator(operator: ir.Operator, left: Interval, right: Interval) -> Interval:
     match operator:
-        case Operator.PLUS:
+        case ir.Operator.PLUS:
             return left[0] + right[0], left[1] + right[1]
-        case Operator.MINUS:
+        case ir.Operator.MINUS:
             return left[0] - right[1], left[1] - right[0]
-        case Operator.TIMES:
+        case ir.Operator.TIMES:
             products = [a * b for a in left for b in right]
             return min(products), max(products)
-        case Operator.MINIMUM:
+        case ir.Operator.MINIMUM:
             return min(left[0], right[0]), min(left[1], right[1])
-        case Operator.MAXIMUM:
+        case ir.Operator.MAXIMUM:
             return max(left[0], right[0]), max(left[1], right[1])
         case _:
             assert_never(operator)

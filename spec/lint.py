@@ -7,31 +7,11 @@ from graphlib import CycleError, TopologicalSorter
 from itertools import chain
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.fields import field_names
 from oneleader.spec.lint_writes import find_unfenced_writes
-from oneleader.spec.protocol import (
-    Apply,
-    Broadcast,
-    Call,
-    FaultKind,
-    Handler,
-    IsArmed,
-    IsUp,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Procedure,
-    Property,
-    Protocol,
-    Read,
-    Reset,
-    Self,
-    Send,
-    Statement,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Span
 
 
@@ -94,7 +74,7 @@ def _iter_nodes(whole: object) -> Iterator[object]:
                 stack.append(value)
 
 
-def list_bodies(protocol: Protocol, kind: str) -> tuple[tuple[Statement, ...], ...]:
+def list_bodies(protocol: Protocol, kind: str) -> tuple[tuple[ir.Statement, ...], ...]:
     """Return the bodies of all handlers and procedures of a process type."""
     handlers = tuple(handler.body for handler in protocol.handlers if handler.kind == kind)
     return (*handlers, *(procedure.body for procedure in protocol.procedures if procedure.kind == kind))
@@ -102,7 +82,7 @@ def list_bodies(protocol: Protocol, kind: str) -> tuple[tuple[Statement, ...], .
 
 def _check_recursion(protocol: Protocol) -> Iterator[Diagnostic]:
     calls = {
-        procedure.name: sorted({part.procedure for part in walk_nodes(procedure.body) if isinstance(part, Call)})
+        procedure.name: sorted({part.procedure for part in walk_nodes(procedure.body) if isinstance(part, ir.Call)})
         for procedure in protocol.procedures
     }
     try:
@@ -119,15 +99,15 @@ def _check_recursion(protocol: Protocol) -> Iterator[Diagnostic]:
         )
 
 
-def _event_key(handler: Handler) -> tuple[str, str, str]:
+def _event_key(handler: ir.Handler) -> tuple[str, str, str]:
     match handler.event:
-        case OnStart():
+        case ir.OnStart():
             return handler.kind, "start", ""
-        case OnTimeout(timer):
+        case ir.OnTimeout(timer):
             return handler.kind, "timeout", timer
-        case OnMessage(message, _, _):
+        case ir.OnMessage(message, _, _):
             return handler.kind, "message", message
-        case OnAction(name) | OnInput(name, _):
+        case ir.OnAction(name) | ir.OnInput(name, _):
             return handler.kind, "action", name
         case _:
             assert_never(handler.event)
@@ -135,8 +115,8 @@ def _event_key(handler: Handler) -> tuple[str, str, str]:
 
 def _check_shadowed_handlers(protocol: Protocol) -> Iterator[Diagnostic]:
     """Report handlers that follow an unguarded one for the same event, and duplicate actions and inputs."""
-    first: dict[tuple[str, str, str], Handler] = {}
-    unguarded: dict[tuple[str, str, str], Handler] = {}
+    first: dict[tuple[str, str, str], ir.Handler] = {}
+    unguarded: dict[tuple[str, str, str], ir.Handler] = {}
     for handler in protocol.handlers:
         key = _event_key(handler)
         if key in first and key[1] == "action":
@@ -158,15 +138,18 @@ def _check_shadowed_handlers(protocol: Protocol) -> Iterator[Diagnostic]:
             unguarded.setdefault(key, handler)
 
 
-def _list_routines(protocol: Protocol) -> tuple[Handler | Procedure, ...]:
+def _list_routines(protocol: Protocol) -> tuple[ir.Handler | ir.Procedure, ...]:
     return (*protocol.handlers, *protocol.procedures)
 
 
 def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
     sent = {
-        p.message for body in _list_routines(protocol) for p in walk_nodes(body.body) if isinstance(p, Send | Broadcast)
+        p.message
+        for body in _list_routines(protocol)
+        for p in walk_nodes(body.body)
+        if isinstance(p, ir.Send | ir.Broadcast)
     }
-    handled = {h.event.message for h in protocol.handlers if isinstance(h.event, OnMessage)}
+    handled = {h.event.message for h in protocol.handlers if isinstance(h.event, ir.OnMessage)}
     for message in protocol.messages:
         if message.name in handled and message.name not in sent:
             yield Diagnostic(
@@ -181,8 +164,8 @@ def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
 def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
     for kind in protocol.kinds:
         bodies = [body for body in _list_routines(protocol) if body.kind == kind.name]
-        reset = {p.timer for body in bodies for p in walk_nodes(body.body) if isinstance(p, Reset)}
-        handled = {h.event.timer for h in bodies if isinstance(h, Handler) and isinstance(h.event, OnTimeout)}
+        reset = {p.timer for body in bodies for p in walk_nodes(body.body) if isinstance(p, ir.Reset)}
+        handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
         for timer in kind.timers:
             if timer.name not in reset:
                 yield Diagnostic(
@@ -216,7 +199,7 @@ def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
                 )
 
 
-def reads_of_step(protocol: Protocol, claim: Property) -> frozenset[tuple[str, str]]:
+def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str, str]]:
     """Return the (kind, name) pairs of the variables and timers that a step property reads.
 
     The name `up` stands for whether a process is up.
@@ -231,25 +214,25 @@ def reads(protocol: Protocol, whole: tuple[object, ...]) -> set[tuple[str, str]]
     """Return what the nodes in `whole` read, including through definitions, in the format of `reads_of_step`."""
     locations: set[tuple[str, str]] = set()
     for part in walk_nodes(whole):
-        if isinstance(part, Read):
+        if isinstance(part, ir.Read):
             locations.add((getattr(part.process.type, "kind", ""), part.variable))
-        if isinstance(part, IsArmed):
+        if isinstance(part, ir.IsArmed):
             locations.add((getattr(part.process.type, "kind", ""), part.timer))
-        if isinstance(part, IsUp):
+        if isinstance(part, ir.IsUp):
             locations.add((getattr(part.process.type, "kind", ""), "up"))
-        if isinstance(part, Apply):
+        if isinstance(part, ir.Apply):
             locations |= reads(protocol, (protocol.definition(part.definition).body,))
     return locations
 
 
 def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
-    statements: tuple[Statement, ...] = tuple(s for body in _list_routines(protocol) for s in body.body)
-    called = {part.procedure for part in walk_nodes(statements) if isinstance(part, Call)}
+    statements: tuple[ir.Statement, ...] = tuple(s for body in _list_routines(protocol) for s in body.body)
+    called = {part.procedure for part in walk_nodes(statements) if isinstance(part, ir.Call)}
     for procedure in protocol.procedures:
         if procedure.name not in called:
             yield Diagnostic("W0606", f"`{procedure.name}` is never called", procedure.span, "unused procedure")
     whole = (protocol.handlers, protocol.procedures, protocol.properties, protocol.leader or (), protocol.definitions)
-    applied = {part.definition for part in walk_nodes((whole, protocol.refines or ())) if isinstance(part, Apply)}
+    applied = {part.definition for part in walk_nodes((whole, protocol.refines or ())) if isinstance(part, ir.Apply)}
     # A compound definition is flattened into one definition per part, and these share a span.
     used = {definition.span for definition in protocol.definitions if definition.name in applied}
     unused = {
@@ -268,9 +251,9 @@ def _check_volatile_votes(protocol: Protocol) -> Iterator[Diagnostic]:
     pending: list[object] = [] if leader is None or leader.elected_by is None else [leader.elected_by]
     while pending:
         for part in walk_nodes(pending.pop()):
-            if isinstance(part, Apply):
+            if isinstance(part, ir.Apply):
                 pending.append(protocol.definition(part.definition).body)
-            if not isinstance(part, Read) or isinstance(part.process, Self):
+            if not isinstance(part, ir.Read) or isinstance(part.process, ir.Self):
                 continue
             kind = protocol.kind(getattr(part.process.type, "kind", ""))
             if not kind.variable(part.variable).durable:
@@ -289,7 +272,7 @@ def _check_drift_limit(protocol: Protocol) -> Iterator[Diagnostic]:
     if timing is None or timing.drift is not None or timing.offset:
         return
     for fault in protocol.faults:
-        if fault.kind is FaultKind.DRIFT:
+        if fault.kind is ir.FaultKind.DRIFT:
             help = "add a limit to `timed`, such as `drift 1 in 10` or `offset 1 s`"
             yield Diagnostic(
                 "W0611", "the fault `drift` has no limit in `timed`", fault.span, "this has no effect", help

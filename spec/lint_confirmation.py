@@ -8,29 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Assign,
-    Broadcast,
-    Call,
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Expression,
-    For,
-    Handler,
-    If,
-    Logical,
-    Not,
-    OnMessage,
-    Protocol,
-    Read,
-    Self,
-    Send,
-    Statement,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Value
 
 _Fact = tuple[str, Value]
@@ -49,7 +30,7 @@ def find_unanswered_confirmations(protocol: Protocol) -> Iterator[Diagnostic]:
     requests = {
         handler.event.message
         for handler in protocol.handlers
-        if isinstance(handler.event, OnMessage) and message in _collect_sent_messages(protocol, handler)
+        if isinstance(handler.event, ir.OnMessage) and message in _collect_sent_messages(protocol, handler)
     }
     facts = tuple(_extract_facts(leader.condition))
     leader_handlers = (
@@ -67,66 +48,68 @@ def find_unanswered_confirmations(protocol: Protocol) -> Iterator[Diagnostic]:
         )
 
 
-def _collect_sent_messages(protocol: Protocol, handler: Handler) -> set[str]:
+def _collect_sent_messages(protocol: Protocol, handler: ir.Handler) -> set[str]:
     """Return the names of the messages that a handler may send, including through procedures."""
     messages: set[str] = set()
     bodies = [handler.body]
     while bodies:
         for part in walk_nodes(bodies.pop()):
-            if isinstance(part, Send | Broadcast):
+            if isinstance(part, ir.Send | ir.Broadcast):
                 messages.add(part.message)
-            elif isinstance(part, Call):
+            elif isinstance(part, ir.Call):
                 bodies.append(protocol.procedure(part.procedure).body)
     return messages
 
 
-def _extract_facts(condition: Expression | None) -> Iterator[_Fact]:
+def _extract_facts(condition: ir.Expression | None) -> Iterator[_Fact]:
     """Yield the facts that a condition implies, from conjuncts like `role == leader`, `leads` and `not leads`."""
     match condition:
-        case Logical(connective=Connective.AND, left=left, right=right):
+        case ir.Logical(connective=ir.Connective.AND, left=left, right=right):
             yield from _extract_facts(left)
             yield from _extract_facts(right)
-        case Compare(comparison=Comparison.EQUAL, left=Read(Self(), variable), right=Constant(value)):
+        case ir.Compare(comparison=ir.Comparison.EQUAL, left=ir.Read(ir.Self(), variable), right=ir.Constant(value)):
             yield variable, value
-        case Read(Self(), variable):
+        case ir.Read(ir.Self(), variable):
             yield variable, True
-        case Not(Read(Self(), variable)):
+        case ir.Not(ir.Read(ir.Self(), variable)):
             yield variable, False
         case _:
             pass
 
 
-def _may_lead(protocol: Protocol, handler: Handler, facts: tuple[_Fact, ...]) -> bool:
+def _may_lead(protocol: Protocol, handler: ir.Handler, facts: tuple[_Fact, ...]) -> bool:
     """Return whether each fact of the leader condition may hold after the handler."""
     return all(
         _may_hold_after(protocol, handler.body, fact, _is_consistent_with(handler.guard, fact)) for fact in facts
     )
 
 
-def _is_consistent_with(guard: Expression | None, fact: _Fact) -> bool:
+def _is_consistent_with(guard: ir.Expression | None, fact: _Fact) -> bool:
     """Return whether the guard may be true when `fact` holds."""
     match guard:
-        case Logical(connective=Connective.AND, left=left, right=right):
+        case ir.Logical(connective=ir.Connective.AND, left=left, right=right):
             return _is_consistent_with(left, fact) and _is_consistent_with(right, fact)
-        case Compare(comparison=Comparison.DIFFERENT, left=Read(Self(), variable), right=Constant(value)):
+        case ir.Compare(
+            comparison=ir.Comparison.DIFFERENT, left=ir.Read(ir.Self(), variable), right=ir.Constant(value)
+        ):
             return (variable, value) != fact
         case _:
             return all(variable != fact[0] or value == fact[1] for variable, value in _extract_facts(guard))
 
 
-def _may_hold_after(protocol: Protocol, body: tuple[Statement, ...], fact: _Fact, before: bool) -> bool:
+def _may_hold_after(protocol: Protocol, body: tuple[ir.Statement, ...], fact: _Fact, before: bool) -> bool:
     """Return whether `fact` may hold after `body`, given whether it may hold before."""
     may_hold = before
     for statement in body:
         match statement:
-            case Assign(variable=variable, value=value) if variable == fact[0]:
-                may_hold = not isinstance(value, Constant) or value.value == fact[1]
-            case Call(procedure=procedure):
+            case ir.Assign(variable=variable, value=value) if variable == fact[0]:
+                may_hold = not isinstance(value, ir.Constant) or value.value == fact[1]
+            case ir.Call(procedure=procedure):
                 may_hold = _may_hold_after(protocol, protocol.procedure(procedure).body, fact, may_hold)
-            case If(arms=arms):
+            case ir.If(arms=arms):
                 outcomes = [_may_hold_after(protocol, arm.body, fact, may_hold) for arm in arms]
                 may_hold = any(outcomes) or (may_hold and arms[-1].condition is not None)
-            case For(body=inner):
+            case ir.For(body=inner):
                 may_hold = may_hold or _may_hold_after(protocol, inner, fact, may_hold)
             case _:
                 pass

@@ -6,28 +6,9 @@ from collections.abc import Iterator
 from itertools import product
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    For,
-    If,
-    Let,
-    OnMessage,
-    Pass,
-    Protocol,
-    Read,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 
 WRITES_FOLLOW_TOKENS = "writes_follow_tokens"
 """The name of the property that a `writes` declaration generates."""
@@ -39,7 +20,7 @@ _PathSummary = tuple[bool, bool]
 def find_unfenced_writes(protocol: Protocol) -> Iterator[Diagnostic]:
     """Warn if the storage never records a fencing token, or if a handler that does can also write without it."""
     claim = next((claim for claim in protocol.properties if claim.name == WRITES_FOLLOW_TOKENS), None)
-    if claim is None or not isinstance(claim.expression, Compare) or not isinstance(claim.expression.right, Read):
+    if claim is None or not isinstance(claim.expression, ir.Compare) or not isinstance(claim.expression.right, ir.Read):
         return
     token = claim.expression.right.variable
     handlers = [handler for handler in protocol.handlers if handler.kind == claim.about]
@@ -54,7 +35,7 @@ def find_unfenced_writes(protocol: Protocol) -> Iterator[Diagnostic]:
         )
     for handler, paths in paths_by_handler.items():
         if (
-            isinstance(handler.event, OnMessage)
+            isinstance(handler.event, ir.OnMessage)
             and any(sets_token for sets_token, _ in paths)
             and (False, True) in paths
         ):
@@ -67,7 +48,7 @@ def find_unfenced_writes(protocol: Protocol) -> Iterator[Diagnostic]:
             )
 
 
-def _summarize_block(body: tuple[Statement, ...], token: str, protocol: Protocol) -> frozenset[_PathSummary]:
+def _summarize_block(body: tuple[ir.Statement, ...], token: str, protocol: Protocol) -> frozenset[_PathSummary]:
     """Return the summaries of all control-flow paths through a block."""
     paths = frozenset({(False, False)})
     for statement in body:
@@ -80,19 +61,30 @@ def _summarize_block(body: tuple[Statement, ...], token: str, protocol: Protocol
     return paths
 
 
-def _summarize_statement(statement: Statement, token: str, protocol: Protocol) -> frozenset[_PathSummary]:
+def _summarize_statement(statement: ir.Statement, token: str, protocol: Protocol) -> frozenset[_PathSummary]:
     no_writes: frozenset[_PathSummary] = frozenset({(False, False)})
     match statement:
-        case Assign(variable):
+        case ir.Assign(variable):
             return frozenset({(variable == token, variable != token)})
-        case If(arms):
+        case ir.If(arms):
             paths = frozenset(path for arm in arms for path in _summarize_block(arm.body, token, protocol))
             return paths if arms[-1].condition is None else paths | no_writes
-        case For(body=body):
+        case ir.For(body=body):
             return no_writes | _summarize_block(body, token, protocol)
-        case Call(procedure):
+        case ir.Call(procedure):
             return _summarize_block(protocol.procedure(procedure).body, token, protocol)
-        case Send() | Broadcast() | Reset() | Stop() | Let() | Pass() | Assert() | Unreachable() | Wait() | Choose():
+        case (
+            ir.Send()
+            | ir.Broadcast()
+            | ir.Reset()
+            | ir.Stop()
+            | ir.Let()
+            | ir.Pass()
+            | ir.Assert()
+            | ir.Unreachable()
+            | ir.Wait()
+            | ir.Choose()
+        ):
             return no_writes
         case _:
             assert_never(statement)

@@ -9,26 +9,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
-from oneleader.spec import syntax
+from oneleader.spec import syntax, types
 from oneleader.spec.compound import CompoundType, Shape
 from oneleader.spec.diagnostics import Diagnostic, find_similar_name, suggest_name
 from oneleader.spec.foreign import NAMES, suggest_native_name
 from oneleader.spec.protocol import CoveragePoint, Definition, Expression, Local, Message, ProcessKind
 from oneleader.spec.source import Source, Span
-from oneleader.spec.types import (
-    BOOL,
-    NAT,
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 BUILT_IN = ("size", "min", "max", "quorum", "successor", "predecessor", "next", "up", "armed", "elapsed", "paused")
 STANDARD_PROPERTIES = (
@@ -67,8 +53,8 @@ class Names:
     problems: list[Diagnostic] = field(default_factory=list)
     kinds: dict[str, ProcessKind] = field(default_factory=dict)
     ordered: dict[str, bool] = field(default_factory=dict)
-    enums: dict[str, EnumType] = field(default_factory=dict)
-    values: dict[str, EnumType] = field(default_factory=dict)
+    enums: dict[str, types.EnumType] = field(default_factory=dict)
+    values: dict[str, types.EnumType] = field(default_factory=dict)
     messages: dict[str, Message] = field(default_factory=dict)
     procedures: dict[str, tuple[syntax.ProcedureItem, str, tuple[Local, ...]]] = field(default_factory=dict)
     definition_items: dict[str, syntax.DefinitionItem] = field(default_factory=dict)
@@ -92,7 +78,7 @@ class Names:
     """Whether the spec has a `leader` clause, even one whose process type is unknown."""
     omissions: dict[str, tuple[Diagnostic, list[int]]] = field(default_factory=dict)
     """For each kind of omission, its first diagnostic and all its lines. See `report_omission`."""
-    pair_token_process: Type | None = None
+    pair_token_process: types.Type | None = None
     """The type of the second part of the fencing token, if the token is a pair."""
     past_tokens: set[Local] = field(default_factory=set)
     """The locals that `led with` binds to fencing tokens."""
@@ -141,7 +127,7 @@ class Names:
             "E0217", f"`{what}` is only allowed in a `timed` spec", span, "this spec does not model time", help
         )
 
-    def create_local(self, word: syntax.Word, of: Type) -> Local:
+    def create_local(self, word: syntax.Word, of: types.Type) -> Local:
         """Create a local with a fresh identity."""
         self.identities += 1
         return Local(self.identities, word.text, of, word.span)
@@ -217,16 +203,16 @@ class Names:
         return self.report(code, f"there is no {what} `{word}`{where}", word.span, "not declared", hint, replacement)
 
 
-def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
+def resolve_type(tree: syntax.TypeExpression, names: Names) -> types.Type:
     """Resolve a type expression to a simple type. Raise `AlreadyReportedError` if it is invalid or compound."""
     match tree:
         case syntax.NamedType(word, _):
             if word.text == "bool":
-                return BOOL
+                return types.BOOL
             if word.text == "nat":
-                return NAT
+                return types.NAT
             if word.text in names.ordered:
-                return ProcessType(word.text)
+                return types.ProcessType(word.text)
             if word.text in names.enums:
                 return names.enums[word.text]
             if word.text in names.broken:
@@ -238,7 +224,7 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
         case syntax.RangeType(low, high, span):
             if low > high:
                 raise names.report("E0205", f"the range {low}..{high} is empty", span, "expected low..high")
-            return IntType(low, high)
+            return types.IntType(low, high)
         case syntax.Enumeration(values, span):
             return declare_enumeration("", values, span, names)
         case syntax.OptionOf(of, span):
@@ -247,9 +233,9 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
                     span, f"{of.word}?", names, "a record cannot be optional; make one of its fields an option"
                 )
             inner = resolve_type(of, names)
-            if isinstance(inner, OptionType | SetType | MapType):
+            if isinstance(inner, types.OptionType | types.SetType | types.MapType):
                 raise names.report("E0206", f"`{inner}` cannot be optional", span, "expected a scalar type before `?`")
-            return OptionType(inner)
+            return types.OptionType(inner)
         case syntax.SetOfType(of, span):
             if isinstance(of, syntax.NamedType) and of.word.text in names.records:
                 raise _report_compound_type(
@@ -259,7 +245,7 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
                     f"to store one record per process, use `map from PROCESS_TYPE to {of.word}`",
                 )
             inner = resolve_type(of, names)
-            if not isinstance(inner, ProcessType):
+            if not isinstance(inner, types.ProcessType):
                 raise names.report(
                     "E0206",
                     f"a set cannot contain `{inner}`",
@@ -267,7 +253,7 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
                     "expected a process type after `set of`",
                     "sets can contain only processes",
                 )
-            return SetType(inner)
+            return types.SetType(inner)
         case syntax.ListOf(_, _, _, span):
             raise _report_compound_type(span, "a list", names)
         case syntax.TableOf(span=span):
@@ -275,11 +261,11 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> Type:
         case syntax.MapFrom(key, value, span):
             kind = names.resolve_kind(key)
             inner = resolve_type(value, names)
-            if isinstance(inner, MapType):
+            if isinstance(inner, types.MapType):
                 raise names.report(
                     "E0206", "maps cannot be nested", span, "expected a scalar, an option or a set as the value type"
                 )
-            return MapType(ProcessType(kind), inner)
+            return types.MapType(types.ProcessType(kind), inner)
         case _:
             assert_never(tree)
 
@@ -289,9 +275,9 @@ def _report_compound_type(span: Span, what: str, names: Names, help: str = "") -
     return names.report("E0206", f"a compound type is not allowed here: {what}", span, label, help)
 
 
-def declare_enumeration(name: str, values: tuple[syntax.Word, ...], span: Span, names: Names) -> EnumType:
+def declare_enumeration(name: str, values: tuple[syntax.Word, ...], span: Span, names: Names) -> types.EnumType:
     """Declare the values of an enumeration and return its type. Identical inline enumerations are the same type."""
-    enum_type = EnumType(tuple(word.text for word in values), name)
+    enum_type = types.EnumType(tuple(word.text for word in values), name)
     for position, word in enumerate(values):
         if word.text in enum_type.values[:position]:
             raise names.report("E0207", f"`{word}` is listed twice", word.span, "remove this duplicate")
@@ -324,40 +310,40 @@ def to_milliseconds(duration: syntax.Duration, names: Names) -> int:
     return duration.amount * factors[duration.unit.text]
 
 
-def evaluate_initializer(tree: syntax.Expression, of: Type, names: Names) -> Value:
+def evaluate_initializer(tree: syntax.Expression, of: types.Type, names: Names) -> types.Value:
     """Evaluate a variable's initializer, which must be a literal. For a map, return the value of each entry."""
-    if isinstance(of, MapType):
+    if isinstance(of, types.MapType):
         return evaluate_initializer(tree, of.value, names)
     match tree, of:
-        case syntax.Boolean(value, _), BoolType():
+        case syntax.Boolean(value, _), types.BoolType():
             return value
-        case syntax.Number(value, _), NatType():
+        case syntax.Number(value, _), types.NatType():
             return value
-        case ((syntax.Number() | syntax.Unary("-", syntax.Number(), _)), IntType(low, high)):
+        case ((syntax.Number() | syntax.Unary("-", syntax.Number(), _)), types.IntType(low, high)):
             value = tree.value if isinstance(tree, syntax.Number) else -_get_number_value(tree.operand)
             if low <= value <= high:
                 return value
             raise names.report("E0302", f"{value} is not in {low}..{high}", tree.span, f"expected `{of}`")
-        case syntax.NameOf(word, _), EnumType(values) if word.text in values:
+        case syntax.NameOf(word, _), types.EnumType(values) if word.text in values:
             return word.text
-        case syntax.NoneLiteral(), OptionType():
+        case syntax.NoneLiteral(), types.OptionType():
             return None
-        case _, OptionType(inner) if not isinstance(inner, ProcessType):
+        case _, types.OptionType(inner) if not isinstance(inner, types.ProcessType):
             return evaluate_initializer(tree, inner, names)
-        case syntax.SetLiteral((), _), SetType():
+        case syntax.SetLiteral((), _), types.SetType():
             return frozenset()
     help, replacement = "", None
-    if isinstance(of, ProcessType):
+    if isinstance(of, types.ProcessType):
         help = f"a variable that holds a process must start as `none`; declare it as `{of}?`"
-    if isinstance(of, EnumType) and isinstance(tree, syntax.NameOf):
+    if isinstance(of, types.EnumType) and isinstance(tree, syntax.NameOf):
         replacement = find_similar_name(tree.word.text, of.values)
         help = suggest_name(tree.word.text, of.values) or "its values are " + ", ".join(f"`{v}`" for v in of.values)
-    if isinstance(of, SetType):
+    if isinstance(of, types.SetType):
         help = "a set starts empty: `{}`"
     if isinstance(tree, syntax.NameOf):
         keyword = NAMES.get(tree.word.text)
-        if (keyword == "none" and isinstance(of, OptionType)) or (
-            keyword in ("true", "false") and isinstance(of, BoolType)
+        if (keyword == "none" and isinstance(of, types.OptionType)) or (
+            keyword in ("true", "false") and isinstance(of, types.BoolType)
         ):
             help, replacement = f"write `{keyword}`", keyword
     raise names.report(
@@ -414,7 +400,7 @@ class Context:
         return replace(self, locals={**self.locals, name: None})
 
 
-def bind(word: syntax.Word, of: Type, place: Context, names: Names) -> Local:
+def bind(word: syntax.Word, of: types.Type, place: Context, names: Names) -> Local:
     """Create a local after checking its name.
 
     A local can shadow an enumeration value, since a sender is often called `candidate`, but not another local, a

@@ -9,56 +9,24 @@ from __future__ import annotations
 
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.names import Names
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comparison,
-    Comprehension,
-    Connective,
-    Constant,
-    Everyone,
-    Expression,
-    For,
-    If,
-    Let,
-    Local,
-    Logical,
-    Member,
-    Not,
-    OneOf,
-    Pass,
-    Quantification,
-    Quantifier,
-    Read,
-    Reset,
-    Self,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.syntax import Word
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
-NarrowedOptions = frozenset[Expression]
+NarrowedOptions = frozenset[ir.Expression]
 """A set of optional expressions that are known not to be `none`."""
 
 NOTHING: NarrowedOptions = frozenset()
 
 
-def find_narrowed_options(condition: Expression, holds: bool) -> NarrowedOptions:
+def find_narrowed_options(condition: ir.Expression, holds: bool) -> NarrowedOptions:
     """Return the options that cannot be `none` when `condition` evaluates to `holds`."""
     match condition:
-        case Not(operand):
+        case ir.Not(operand):
             return find_narrowed_options(operand, not holds)
-        case Logical(connective, left, right):
-            if connective is Connective.IMPLIES:
+        case ir.Logical(connective, left, right):
+            if connective is ir.Connective.IMPLIES:
                 known, known_right, both_apply = (
                     find_narrowed_options(left, not holds),
                     find_narrowed_options(right, holds),
@@ -68,15 +36,15 @@ def find_narrowed_options(condition: Expression, holds: bool) -> NarrowedOptions
                 known, known_right, both_apply = (
                     find_narrowed_options(left, holds),
                     find_narrowed_options(right, holds),
-                    holds is (connective is Connective.AND),
+                    holds is (connective is ir.Connective.AND),
                 )
             return known | known_right if both_apply else known & known_right
-        case Compare(Comparison.EQUAL | Comparison.DIFFERENT as comparison, left, right):
-            equal = holds is (comparison is Comparison.EQUAL)
+        case ir.Compare(ir.Comparison.EQUAL | ir.Comparison.DIFFERENT as comparison, left, right):
+            equal = holds is (comparison is ir.Comparison.EQUAL)
             return _narrow_by_comparison(left, right, equal) | _narrow_by_comparison(right, left, equal)
-        case Member(element, _) if holds:
+        case ir.Member(element, _) if holds:
             return _narrow_option(element)
-        case OneOf(value, alternatives) if holds and not any(
+        case ir.OneOf(value, alternatives) if holds and not any(
             isinstance(known.type, OptionType) for known in alternatives
         ):
             return _narrow_option(value)
@@ -84,43 +52,43 @@ def find_narrowed_options(condition: Expression, holds: bool) -> NarrowedOptions
             return NOTHING
 
 
-def _narrow_by_comparison(option: Expression, other: Expression, equal: bool) -> NarrowedOptions:
-    is_none = isinstance(other, Constant) and other.value is None
+def _narrow_by_comparison(option: ir.Expression, other: ir.Expression, equal: bool) -> NarrowedOptions:
+    is_none = isinstance(other, ir.Constant) and other.value is None
     is_never_none = not isinstance(other.type, OptionType)
     return _narrow_option(option) if (equal and is_never_none) or (not equal and is_none) else NOTHING
 
 
-def _narrow_option(expression: Expression) -> NarrowedOptions:
+def _narrow_option(expression: ir.Expression) -> NarrowedOptions:
     """Return `{expression}` if it is an optional local or variable, and the empty set otherwise.
 
     A condition describes a single state, so other expressions, whose value may have changed since, are not tracked.
     """
-    is_named = isinstance(expression, Local | Read)
+    is_named = isinstance(expression, ir.Local | ir.Read)
     return frozenset((expression,)) if is_named and isinstance(expression.type, OptionType) else NOTHING
 
 
-def keep_unchanged_options(known: NarrowedOptions, statement: Statement) -> NarrowedOptions:
+def keep_unchanged_options(known: NarrowedOptions, statement: ir.Statement) -> NarrowedOptions:
     """Return the options in `known` that `statement` cannot have changed."""
     match statement:
-        case Assign(variable, _, _):
+        case ir.Assign(variable, _, _):
             return frozenset(
-                option for option in known if not (isinstance(option, Read) and option.variable == variable)
+                option for option in known if not (isinstance(option, ir.Read) and option.variable == variable)
             )
-        case If(arms):
+        case ir.If(arms):
             for arm in arms:
                 for inner in arm.body:
                     known = keep_unchanged_options(known, inner)
             return known
-        case For(_, _, body):
+        case ir.For(_, _, body):
             for inner in body:
                 known = keep_unchanged_options(known, inner)
             return known
-        case Call():
+        case ir.Call():
             return frozenset(
-                option for option in known if not (isinstance(option, Read) and isinstance(option.process, Self))
+                option for option in known if not (isinstance(option, ir.Read) and isinstance(option.process, ir.Self))
             )
-        case (Send() | Broadcast() | Reset() | Stop() | Let() | Pass()) | (
-            Assert() | Unreachable() | Wait() | Choose()
+        case (ir.Send() | ir.Broadcast() | ir.Reset() | ir.Stop() | ir.Let() | ir.Pass()) | (
+            ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose()
         ):
             return known
         case _:
@@ -130,7 +98,7 @@ def keep_unchanged_options(known: NarrowedOptions, statement: Statement) -> Narr
 # Unwrapping narrowed options -----------------------------------------------------------------------------------------
 
 
-def unwrap_option(option: Expression, kind: ProcessType, names: Names) -> Local:
+def unwrap_option(option: ir.Expression, kind: ProcessType, names: Names) -> ir.Local:
     """Return a local that stands for the process in a narrowed option.
 
     `bind_unwrapped_options` later binds it with a quantifier.
@@ -143,23 +111,23 @@ def unwrap_option(option: Expression, kind: ProcessType, names: Names) -> Local:
     return local
 
 
-def bind_unwrapped_options(condition: Expression, before: int, names: Names) -> Expression:
+def bind_unwrapped_options(condition: ir.Expression, before: int, names: Names) -> ir.Expression:
     """Wrap `condition` in an `exists` for each local that `unwrap_option` has added from index `before` onwards."""
     for local, option in reversed(names.held[before:]):
-        equality = Compare(Comparison.EQUAL, local, option, condition.span)
-        body = Logical(Connective.AND, equality, condition, condition.span)
+        equality = ir.Compare(ir.Comparison.EQUAL, local, option, condition.span)
+        body = ir.Logical(ir.Connective.AND, equality, condition, condition.span)
         assert isinstance(local.type, ProcessType)
-        everyone = Everyone(SetType(local.type), condition.span)
-        condition = Quantification(Quantifier.EXISTS, local, everyone, body, condition.span)
+        everyone = ir.Everyone(SetType(local.type), condition.span)
+        condition = ir.Quantification(ir.Quantifier.EXISTS, local, everyone, body, condition.span)
     del names.held[before:]
     return condition
 
 
-def to_singleton_set(option: Expression, kind: ProcessType, names: Names) -> Expression:
+def to_singleton_set(option: ir.Expression, kind: ProcessType, names: Names) -> ir.Expression:
     """Return an expression for the set that contains the option's process, which is empty for `none`."""
     local = names.create_local(Word(f"held_{kind}", option.span), kind)
-    equality = Compare(Comparison.EQUAL, local, option, option.span)
-    return Comprehension(local, Everyone(SetType(kind), option.span), equality, SetType(kind), option.span)
+    equality = ir.Compare(ir.Comparison.EQUAL, local, option, option.span)
+    return ir.Comprehension(local, ir.Everyone(SetType(kind), option.span), equality, SetType(kind), option.span)
 
 
 def reject_unbound_options(names: Names) -> None:

@@ -5,25 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import reduce
 
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Expression,
-    Local,
-    Logical,
-    MessageQuantification,
-    Not,
-    Quantifier,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.types import BOOL
 
 FRESH_LOCAL_OFFSET = 1 << 30
 """The offset that is added to a local's identity to derive a fresh one."""
 
 
-def expand_pair_quantifier(pair: MessageQuantification) -> MessageQuantification:
+def expand_pair_quantifier(pair: ir.MessageQuantification) -> ir.MessageQuantification:
     """Expand `forall a(x) from p to q beside b(y): P` into two nested quantifiers.
 
     This is valid only if the in-flight messages form a set, so that no two of them are equal.
@@ -38,17 +27,17 @@ def expand_pair_quantifier(pair: MessageQuantification) -> MessageQuantification
     if message == pair.message:
         same = [_equal(first, second) for first, second in zip(pair.parameters, parameters, strict=True)]
         # A message without parameters can be in flight at most once on a link.
-        constraints.append(Not(reduce(_and, same)) if same else Constant(False, BOOL))
+        constraints.append(ir.Not(reduce(_and, same)) if same else ir.Constant(False, BOOL))
     condition = reduce(_and, constraints)
-    connective = Connective.IMPLIES if pair.quantifier is Quantifier.FORALL else Connective.AND
-    body = Logical(connective, condition, pair.body)
-    inner = MessageQuantification(pair.quantifier, message, parameters, sender, receiver, body, None, pair.span)
+    connective = ir.Connective.IMPLIES if pair.quantifier is ir.Quantifier.FORALL else ir.Connective.AND
+    body = ir.Logical(connective, condition, pair.body)
+    inner = ir.MessageQuantification(pair.quantifier, message, parameters, sender, receiver, body, None, pair.span)
     return replace(pair, later=None, is_beside=False, body=inner)
 
 
-def _and(left: Expression, right: Expression) -> Expression:
-    return Logical(Connective.AND, left, right)
+def _and(left: ir.Expression, right: ir.Expression) -> ir.Expression:
+    return ir.Logical(ir.Connective.AND, left, right)
 
 
-def _equal(left: Local, right: Local) -> Expression:
-    return Compare(Comparison.EQUAL, left, right)
+def _equal(left: ir.Local, right: ir.Local) -> ir.Expression:
+    return ir.Compare(ir.Comparison.EQUAL, left, right)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from itertools import product
 from typing import assert_never
 
-from oneleader.spec import syntax
+from oneleader.spec import syntax, types
 from oneleader.spec.compound import part_name
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.environment import KNOWN_FAULTS, ProcessStep, step_of
@@ -17,18 +17,6 @@ from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, S
 from oneleader.spec.founders import FOUNDERS, kind_of
 from oneleader.spec.names import AlreadyReportedError, Names
 from oneleader.spec.protocol import Bound, Check, Fault, FaultKind, Handler, Network, OnAction, OnInput, Row
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
 
 WORST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The default network, for a spec that declares none."""
@@ -338,11 +326,19 @@ def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:
     return Bound(owners[0], part.variable.text, part.limit)
 
 
-def _needs_bound(of: Type) -> bool:
+def _needs_bound(of: types.Type) -> bool:
     match of:
-        case OptionType(inner) | MapType(_, inner):
+        case types.OptionType(inner) | types.MapType(_, inner):
             return _needs_bound(inner)
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
-            return isinstance(of, NatType)
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+            | types.SetType()
+        ):
+            return isinstance(of, types.NatType)
         case _:
             assert_never(of)

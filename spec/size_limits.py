@@ -10,6 +10,7 @@ from graphlib import TopologicalSorter
 from math import prod
 from typing import get_args
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.early_limits import (
     MAX_INLINED_DEPTH,
@@ -21,19 +22,7 @@ from oneleader.spec.early_limits import (
 from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Call,
-    Comprehension,
-    Expression,
-    For,
-    LeaderQuantification,
-    MessageQuantification,
-    OnInput,
-    Protocol,
-    Quantification,
-    Statement,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.settings import MAX_SIZE
 from oneleader.spec.source import Span
 from oneleader.spec.types import count_of
@@ -41,7 +30,7 @@ from oneleader.spec.types import count_of
 MAX_LOOP_DEPTH = 12
 MAX_ITERATIONS = 10**9
 """The maximum number of iterations of nested loops over all processes. This many take about a second per state."""
-LOOPS = (Quantification, Comprehension, MessageQuantification, LeaderQuantification, For)
+LOOPS = (ir.Quantification, ir.Comprehension, ir.MessageQuantification, ir.LeaderQuantification, ir.For)
 MAX_INPUT_COMBINATIONS = 10_000
 """The maximum number of argument combinations of one input, all of which the checker and simulator try."""
 
@@ -56,7 +45,7 @@ class Extent:
 
 
 _NOTHING = Extent(0, 0, 0)
-_COUNTED_TYPES = frozenset(get_args(Expression | Statement))
+_COUNTED_TYPES = frozenset(get_args(ir.Expression | ir.Statement))
 
 ExtentTable = Mapping[tuple[type, str], Extent]
 """The extents of definitions, keyed by `(Apply, name)`, and of procedures, keyed by `(Call, name)`."""
@@ -71,10 +60,10 @@ def measure_extent(whole: object, known: ExtentTable) -> Extent:
         if type(part) in _COUNTED_TYPES:
             parts, level, loop = parts + 1, level + 1, loop + isinstance(part, LOOPS)
             callee = _NOTHING
-            if isinstance(part, Apply):
-                callee = known[Apply, part.definition]
-            elif isinstance(part, Call):
-                callee = known[Call, part.procedure]
+            if isinstance(part, ir.Apply):
+                callee = known[ir.Apply, part.definition]
+            elif isinstance(part, ir.Call):
+                callee = known[ir.Call, part.procedure]
             parts += callee.parts
             levels, loops = max(levels, level + callee.levels), max(loops, loop + callee.loops)
         children = part if isinstance(part, tuple) else [getattr(part, name) for name in field_names(type(part)) or ()]
@@ -87,7 +76,7 @@ def check_size_limits(protocol: Protocol) -> Iterator[Diagnostic]:
     for size, span in _iter_extents(protocol):
         yield from _check_extent(size, span)
     for handler in protocol.handlers:
-        if isinstance(handler.event, OnInput):
+        if isinstance(handler.event, ir.OnInput):
             yield from _check_input_domain(handler.event, handler.span)
 
 
@@ -111,13 +100,13 @@ def _iter_extents(protocol: Protocol) -> Iterator[tuple[Extent, Span]]:
     """Yield the extent and location of each handler, each property and the leader declaration."""
     known: dict[tuple[type, str], Extent] = {}
     for definition in protocol.definitions:  # Each definition is listed after those that it uses.
-        known[Apply, definition.name] = measure_extent(definition.body, known)
+        known[ir.Apply, definition.name] = measure_extent(definition.body, known)
     calls = {
-        procedure.name: {part.procedure for part in walk_nodes(procedure.body) if isinstance(part, Call)}
+        procedure.name: {part.procedure for part in walk_nodes(procedure.body) if isinstance(part, ir.Call)}
         for procedure in protocol.procedures
     }
     for name in TopologicalSorter(calls).static_order():
-        known[Call, name] = measure_extent(protocol.procedure(name).body, known)
+        known[ir.Call, name] = measure_extent(protocol.procedure(name).body, known)
     for handler in protocol.handlers:
         yield measure_extent((handler.guard, handler.body), known), handler.span
     for claim in protocol.properties:
@@ -126,7 +115,7 @@ def _iter_extents(protocol: Protocol) -> Iterator[tuple[Extent, Span]]:
         yield measure_extent(protocol.leader, known), protocol.leader.span
 
 
-def _check_input_domain(event: OnInput, span: Span) -> Iterator[Diagnostic]:
+def _check_input_domain(event: ir.OnInput, span: Span) -> Iterator[Diagnostic]:
     combinations = prod(count_of(parameter.type, lambda _: MAX_SIZE) for parameter in event.parameters)
     if combinations > MAX_INPUT_COMBINATIONS:
         message = f"`{event.name}` has {combinations:,} possible combinations of arguments"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.assignments import check_assignment
 from oneleader.spec.declarations import bind_all
@@ -14,29 +15,6 @@ from oneleader.spec.flatten import infer_shape
 from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
-from oneleader.spec.protocol import (
-    Arm,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Entry,
-    Expression,
-    For,
-    If,
-    Let,
-    Local,
-    Message,
-    Pass,
-    Read,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.source import Span
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
@@ -46,13 +24,13 @@ from oneleader.spec.types import OptionType, ProcessType, SetType
 class Body:
     """A type-checked block. `ok` is False if an error was reported in it."""
 
-    statements: tuple[Statement, ...]
+    statements: tuple[ir.Statement, ...]
     ok: bool
 
 
 def check_block(trees: tuple[syntax.Statement, ...], place: Context, names: Names) -> Body:
     """Type-check a block, continuing after errors so that every statement is checked."""
-    statements: list[Statement] = []
+    statements: list[ir.Statement] = []
     ok = True
     for position, statement in enumerate(trees):
         try:
@@ -66,7 +44,7 @@ def check_block(trees: tuple[syntax.Statement, ...], place: Context, names: Name
         statements += checked
         for checked_statement in checked:
             place = replace(place, known=keep_unchanged_options(place.known, checked_statement))
-        if isinstance(checked[-1], Unreachable) and position + 1 < len(trees):
+        if isinstance(checked[-1], ir.Unreachable) and position + 1 < len(trees):
             names.report(
                 "E0406", "a statement follows `unreachable`", trees[position + 1].span, "this is never reached"
             )
@@ -74,7 +52,9 @@ def check_block(trees: tuple[syntax.Statement, ...], place: Context, names: Name
     return Body(tuple(statements), ok)
 
 
-def _check_and_flatten(tree: syntax.Statement, place: Context, names: Names) -> tuple[tuple[Statement, ...], Context]:
+def _check_and_flatten(
+    tree: syntax.Statement, place: Context, names: Names
+) -> tuple[tuple[ir.Statement, ...], Context]:
     """Type-check a statement and return its translation and the scope that follows it.
 
     The translation is a single statement unless a record or a list is involved.
@@ -86,12 +66,12 @@ def _check_and_flatten(tree: syntax.Statement, place: Context, names: Names) -> 
         if shape is not None:
             values = check_values((tree.value,), (shape,), place, names)
             locals, place = bind_all(tree.name, shape, place, names)
-            return tuple(Let(*pair, tree.span) for pair in zip(locals, values, strict=True)), place
+            return tuple(ir.Let(*pair, tree.span) for pair in zip(locals, values, strict=True)), place
     statement = _check_statement(tree, place, names)
-    return (statement,), place.with_local(statement.local) if isinstance(statement, Let | Choose) else place
+    return (statement,), place.with_local(statement.local) if isinstance(statement, ir.Let | ir.Choose) else place
 
 
-def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> Statement:
+def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> ir.Statement:
     assert place.kind is not None and not isinstance(tree, syntax.AssignStatement)
     span = tree.span
     match tree:
@@ -110,20 +90,20 @@ def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> St
                     else ""
                 )
                 raise names.report("E0304", f"unexpected type `{target.type}`", receiver.span, label, help)
-            return Send(message.name, values, target, span)
+            return ir.Send(message.name, values, target, span)
         case syntax.BroadcastStatement(word, arguments, _):
             message = _resolve_sent_message(word, place, names)
-            return Broadcast(message.name, _check_message_arguments(message, arguments, span, place, names), span)
+            return ir.Broadcast(message.name, _check_message_arguments(message, arguments, span, place, names), span)
         case syntax.TimerStatement(verb, timer, _):
             timers = [t.name for t in names.kinds[place.kind].timers]
             if timer.text not in timers:
                 raise names.report_undeclared("E0214", "timer", timer, timers, place.kind)
             if verb == "stop":
-                return Stop(timer.text, span)
-            return Reset(timer.text, span, _check_since(tree, timers, place.kind, names))
+                return ir.Stop(timer.text, span)
+            return ir.Reset(timer.text, span, _check_since(tree, timers, place.kind, names))
         case syntax.LetStatement(word, value, _):
             initializer = check_expression(value, place, names)
-            return Let(bind(word, initializer.type, place, names), initializer, span)
+            return ir.Let(bind(word, initializer.type, place, names), initializer, span)
         case syntax.ForStatement():
             return _check_for(tree, place, names)
         case syntax.WhileStatement(condition, _, _):
@@ -137,17 +117,17 @@ def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> St
         case syntax.CallStatement(word, arguments, _):
             return _check_procedure_call(word, arguments, span, place, names)
         case syntax.PassStatement():
-            return Pass(span)
+            return ir.Pass(span)
         case syntax.AssertStatement(condition, _):
-            return Assert(check_condition(condition, place, names), span)
+            return ir.Assert(check_condition(condition, place, names), span)
         case syntax.UnreachableStatement():
-            return Unreachable(span)
+            return ir.Unreachable(span)
         case syntax.WaitStatement():
-            return Wait(span)
+            return ir.Wait(span)
         case syntax.ChooseStatement(word, domain, _):
             domain_set = check_set(domain, place, names)
             assert isinstance(domain_set.type, SetType)
-            return Choose(bind(word, domain_set.type.of, place, names), domain_set, span)
+            return ir.Choose(bind(word, domain_set.type.of, place, names), domain_set, span)
         case _:
             assert_never(tree)
 
@@ -165,11 +145,11 @@ def _check_since(tree: syntax.TimerStatement, timers: list[str], kind: str, name
     return word.text
 
 
-def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, place: Context, names: Names) -> If:
-    checked_arms: list[Arm] = []
+def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, place: Context, names: Names) -> ir.If:
+    checked_arms: list[ir.Arm] = []
     ok = True
     for arm in arms:
-        condition: Expression | None = None
+        condition: ir.Expression | None = None
         arm_place = place
         try:
             condition = check_condition(arm.condition, place, names) if arm.condition is not None else None
@@ -182,13 +162,13 @@ def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, place: Contex
         point = names.add_coverage_point(arm.span, is_unreachable)
         body = check_block(arm.body, arm_place, names)
         ok = ok and body.ok
-        checked_arms.append(Arm(condition, body.statements, point, arm.span))
+        checked_arms.append(ir.Arm(condition, body.statements, point, arm.span))
     if not ok:
         raise AlreadyReportedError()
-    return If(tuple(checked_arms), span)
+    return ir.If(tuple(checked_arms), span)
 
 
-def _resolve_sent_message(word: syntax.Word, place: Context, names: Names) -> Message:
+def _resolve_sent_message(word: syntax.Word, place: Context, names: Names) -> ir.Message:
     if word.text not in names.messages:
         if word.text in names.broken:
             raise AlreadyReportedError()
@@ -205,8 +185,8 @@ def _resolve_sent_message(word: syntax.Word, place: Context, names: Names) -> Me
 
 
 def _check_message_arguments(
-    message: Message, trees: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
-) -> tuple[Expression, ...]:
+    message: ir.Message, trees: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
+) -> tuple[ir.Expression, ...]:
     carried = names.carried.get(message.name, message.parameters)
     count(trees, len(carried), span, message.name, names)
     return check_values(trees, (shape for _, shape in carried), place, names)
@@ -214,7 +194,7 @@ def _check_message_arguments(
 
 def _check_procedure_call(
     word: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
-) -> Call:
+) -> ir.Call:
     if word.text not in names.procedures:
         if word.text in names.broken:
             raise AlreadyReportedError()
@@ -233,26 +213,26 @@ def _check_procedure_call(
         raise names.report("E0407", f"`{word}` is a procedure of `{kind}`", word.span, f"called from `{place.kind}`")
     shapes = names.taken[word.text]
     count(arguments, len(shapes), span, word.text, names)
-    return Call(word.text, check_values(arguments, shapes, place, names), span)
+    return ir.Call(word.text, check_values(arguments, shapes, place, names), span)
 
 
 # Loops ---------------------------------------------------------------------------------------------------------------
 
 
-def _check_for(tree: syntax.ForStatement, place: Context, names: Names) -> For:
+def _check_for(tree: syntax.ForStatement, place: Context, names: Names) -> ir.For:
     domain = check_set(tree.domain, place, names)
     assert isinstance(domain.type, SetType)
     variable = bind(tree.variable, domain.type.of, place, names)
     body = check_block(tree.body, place.with_local(variable), names)
     if not body.ok:
         raise AlreadyReportedError()
-    written_maps = {s.variable for s in all_statements(body.statements) if isinstance(s, Assign)}
+    written_maps = {s.variable for s in all_statements(body.statements) if isinstance(s, ir.Assign)}
     for statement in all_statements(body.statements):
         _require_order_independent(statement, variable, written_maps, names)
-    return For(variable, domain, body.statements, tree.span)
+    return ir.For(variable, domain, body.statements, tree.span)
 
 
-def _require_order_independent(statement: Statement, variable: Local, written: set[str], names: Names) -> None:
+def _require_order_independent(statement: ir.Statement, variable: ir.Local, written: set[str], names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` if `statement` could make the iteration order of a `for`
     observable.
     """
@@ -267,15 +247,15 @@ def _require_order_independent(statement: Statement, variable: Local, written: s
         )
 
     match statement:
-        case Assign(_, key, _):
+        case ir.Assign(_, key, _):
             if key is None or not _is_loop_variable(key, variable):
                 raise reject(f"this does not assign a map entry with the key `{variable.name}`")
-        case Send(_, _, receiver):
+        case ir.Send(_, _, receiver):
             if not _is_loop_variable(receiver, variable):
                 raise reject(f"this is not sent to `{variable.name}`")
-        case If() | Pass() | Assert() | Unreachable() | Wait():
+        case ir.If() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait():
             pass
-        case Broadcast() | Reset() | Stop() | Let() | For() | Call() | Choose():
+        case ir.Broadcast() | ir.Reset() | ir.Stop() | ir.Let() | ir.For() | ir.Call() | ir.Choose():
             raise reject("this may depend on the order")
         case _:
             assert_never(statement)
@@ -285,56 +265,56 @@ def _require_order_independent(statement: Statement, variable: Local, written: s
                 raise reject(f"this reads `{part.variable}`, which the loop changes")
 
 
-def _is_loop_variable(expression: Expression, variable: Local) -> bool:
-    return isinstance(expression, Local) and expression.identity == variable.identity
+def _is_loop_variable(expression: ir.Expression, variable: ir.Local) -> bool:
+    return isinstance(expression, ir.Local) and expression.identity == variable.identity
 
 
-def _find_shared_reads(expression: Expression, variable: Local, names: Names) -> list[Read]:
+def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Names) -> list[ir.Read]:
     """Return the variable reads in `expression`, except for map entries keyed by the loop variable."""
-    if isinstance(expression, Entry) and _is_loop_variable(expression.key, variable):
+    if isinstance(expression, ir.Entry) and _is_loop_variable(expression.key, variable):
         return []
-    if isinstance(expression, Read):
+    if isinstance(expression, ir.Read):
         return [expression]
     reads = [read for child in children(expression) for read in _find_shared_reads(child, variable, names)]
     definition_reads = (
-        [part for part in walk_with_definitions(expression, names) if isinstance(part, Read)]
+        [part for part in walk_with_definitions(expression, names) if isinstance(part, ir.Read)]
         if hasattr(expression, "definition")
         else []
     )
     return reads + definition_reads
 
 
-def all_statements(statements: tuple[Statement, ...]) -> list[Statement]:
+def all_statements(statements: tuple[ir.Statement, ...]) -> list[ir.Statement]:
     """Return the statements and all statements nested in them, in source order."""
-    flattened: list[Statement] = []
+    flattened: list[ir.Statement] = []
     for statement in statements:
         flattened.append(statement)
-        if isinstance(statement, If):
+        if isinstance(statement, ir.If):
             for arm in statement.arms:
                 flattened += all_statements(arm.body)
-        if isinstance(statement, For):
+        if isinstance(statement, ir.For):
             flattened += all_statements(statement.body)
     return flattened
 
 
-def expressions_of(statement: Statement) -> list[Expression]:
+def expressions_of(statement: ir.Statement) -> list[ir.Expression]:
     """Return the expressions of a statement, excluding those of nested statements."""
     match statement:
-        case Assign(_, key, value):
+        case ir.Assign(_, key, value):
             return [value] if key is None else [key, value]
-        case If(arms):
+        case ir.If(arms):
             return [arm.condition for arm in arms if arm.condition is not None]
-        case Send(_, arguments, receiver):
+        case ir.Send(_, arguments, receiver):
             return [*arguments, receiver]
-        case Broadcast(_, arguments) | Call(_, arguments):
+        case ir.Broadcast(_, arguments) | ir.Call(_, arguments):
             return list(arguments)
-        case Let(_, value):
+        case ir.Let(_, value):
             return [value]
-        case For(_, domain, _) | Choose(_, domain):
+        case ir.For(_, domain, _) | ir.Choose(_, domain):
             return [domain]
-        case Assert(condition):
+        case ir.Assert(condition):
             return [condition]
-        case Reset() | Stop() | Pass() | Unreachable() | Wait():
+        case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait():
             return []
         case _:
             assert_never(statement)

@@ -4,42 +4,25 @@ from __future__ import annotations
 
 from typing import TypeGuard
 
-from oneleader.spec import syntax
+from oneleader.spec import protocol as ir
+from oneleader.spec import syntax, types
 from oneleader.spec.names import AlreadyReportedError, Names
-from oneleader.spec.protocol import (
-    Expression,
-    Operator,
-)
 from oneleader.spec.source import Span
-from oneleader.spec.types import (
-    NAT,
-    NUMBER,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    OptionType,
-    ProcessType,
-    ScalarType,
-    SetType,
-    Type,
-    is_number,
-)
 
 
-def is_assignable(actual: Type, wanted: Type) -> bool:
+def is_assignable(actual: types.Type, wanted: types.Type) -> bool:
     """Return whether a value of type `actual` is assignable to `wanted`. Numeric ranges are checked at run time."""
-    if is_number(actual) and is_number(wanted):
+    if types.is_number(actual) and types.is_number(wanted):
         return True
-    if isinstance(wanted, OptionType) and not isinstance(actual, OptionType):
+    if isinstance(wanted, types.OptionType) and not isinstance(actual, types.OptionType):
         return is_assignable(actual, wanted.of)
-    if isinstance(wanted, OptionType) and isinstance(actual, OptionType):
-        return actual == wanted or (is_number(actual.of) and is_number(wanted.of))
+    if isinstance(wanted, types.OptionType) and isinstance(actual, types.OptionType):
+        return actual == wanted or (types.is_number(actual.of) and types.is_number(wanted.of))
     return actual == wanted
 
 
 def report_mismatch(
-    actual: Type, wanted: str, span: Span, names: Names, help: str = "", replacement: str | None = None
+    actual: types.Type, wanted: str, span: Span, names: Names, help: str = "", replacement: str | None = None
 ) -> AlreadyReportedError:
     """Report a type mismatch and return the exception for the caller to raise."""
     return names.report("E0304", f"unexpected type `{actual}`", span, f"expected {wanted}", help, replacement)
@@ -61,24 +44,24 @@ def format_argument_count(count: int) -> str:
     return "1 argument" if count == 1 else f"{count} arguments"
 
 
-def is_scalar(of: Type) -> TypeGuard[ScalarType]:
-    return not isinstance(of, OptionType | SetType | MapType)
+def is_scalar(of: types.Type) -> TypeGuard[types.ScalarType]:
+    return not isinstance(of, types.OptionType | types.SetType | types.MapType)
 
 
-def get_operand_hint(of: Type) -> Type:
+def get_operand_hint(of: types.Type) -> types.Type:
     """Return the expected type for the other operand of a value of type `of`.
 
     Scalars become optional to allow `none`.
     """
-    return OptionType(of) if is_scalar(of) else of
+    return types.OptionType(of) if is_scalar(of) else of
 
 
-def expect_same_set(left: Expression, right: Expression, tree: syntax.Binary, names: Names) -> None:
+def expect_same_set(left: ir.Expression, right: ir.Expression, tree: syntax.Binary, names: Names) -> None:
     for side, text, other in ((left, tree.left, right), (right, tree.right, left)):
-        if not isinstance(side.type, SetType):
+        if not isinstance(side.type, types.SetType):
             help = (
                 "to make a set from one process, put it in braces: `{...}`"
-                if isinstance(side.type, ProcessType)
+                if isinstance(side.type, types.ProcessType)
                 else ""
             )
             raise report_mismatch(side.type, f"`{other.type}`, to match the other side", text.span, names, help)
@@ -86,31 +69,31 @@ def expect_same_set(left: Expression, right: Expression, tree: syntax.Binary, na
         raise report_mismatch(right.type, f"`{left.type}`, to match the left side", tree.right.span, names)
 
 
-def expect_order(kind: ProcessType, span: Span, shown: str, names: Names) -> None:
+def expect_order(kind: types.ProcessType, span: Span, shown: str, names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` unless the process type is `ordered`."""
     if not names.ordered[kind.kind]:
         hint = f"declare `process {kind} ordered:`, which disables symmetry reduction"
         raise names.report("E0309", f"`{kind}` processes are not ordered", span, shown, hint)
 
 
-def expect_numbers(left: Expression, right: Expression, tree: syntax.Binary, names: Names) -> None:
+def expect_numbers(left: ir.Expression, right: ir.Expression, tree: syntax.Binary, names: Names) -> None:
     for side, text in ((left, tree.left), (right, tree.right)):
-        if not is_number(side.type):
+        if not types.is_number(side.type):
             help = ""
-            if isinstance(side.type, OptionType):
+            if isinstance(side.type, types.OptionType):
                 help = "this may be `none`, so only `==`, `!=` and `in` can be used"
-                if is_number(side.type.of):
+                if types.is_number(side.type.of):
                     help += "\nfor arithmetic, declare it without the `?` and use a number such as 0 instead of `none`"
-            if isinstance(side.type, EnumType):
+            if isinstance(side.type, types.EnumType):
                 help = "enumeration values are not ordered"
             raise report_mismatch(side.type, f"a number as the operand of `{tree.operator}`", text.span, names, help)
 
 
-def is_natural(expression: Expression) -> bool:
+def is_natural(expression: ir.Expression) -> bool:
     of = expression.type
-    return isinstance(of, NatType) or (isinstance(of, IntType) and of.low >= 0)
+    return isinstance(of, types.NatType) or (isinstance(of, types.IntType) and of.low >= 0)
 
 
-def sum_type(operator: Operator, left: Expression, right: Expression) -> Type:
+def sum_type(operator: ir.Operator, left: ir.Expression, right: ir.Expression) -> types.Type:
     """Return the type of an arithmetic result: `nat` if it cannot be negative by its operand types, else `number`."""
-    return NAT if operator is not Operator.MINUS and is_natural(left) and is_natural(right) else NUMBER
+    return types.NAT if operator is not ir.Operator.MINUS and is_natural(left) and is_natural(right) else types.NUMBER

@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
+from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.claims import check_leader, check_property, check_refines, writes_of
 from oneleader.spec.clock_limits import UnsupportedTimingError
@@ -35,16 +36,7 @@ from oneleader.spec.names import (
 )
 from oneleader.spec.parser import parse, read_spec_text
 from oneleader.spec.process_inference import infer_process_types
-from oneleader.spec.protocol import (
-    ElapsedTicks,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    Message,
-    Protocol,
-    Timer,
-    Variable,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.settings import check_fairness, check_faults, check_network, collect_checks
 from oneleader.spec.size_limits import check_size_limits
 from oneleader.spec.source import Source, Span
@@ -275,7 +267,7 @@ def _collect_kinds(file: syntax.File, names: Names) -> None:
     for item in kinds:
         collect_kind(item, names)
     for kind in names.kinds.values():
-        members: list[Variable | Timer] = [*kind.variables, *kind.timers]
+        members: list[ir.Variable | ir.Timer] = [*kind.variables, *kind.timers]
         for member in members:
             if member.name in names.values:
                 names.report(
@@ -325,7 +317,7 @@ def _collect_messages(file: syntax.File, names: Names) -> None:
             _require_distinct(spans, "parameter", names)
             names.carried[item.name.text] = tuple(payload)
             parts = tuple(part for name, shape in payload for part in parts_of(name, shape))
-            names.messages[item.name.text] = Message(
+            names.messages[item.name.text] = ir.Message(
                 item.name.text,
                 flatten_parameters(payload),
                 sender,
@@ -356,7 +348,7 @@ def _collect_definitions(file: syntax.File, names: Names) -> None:
             return
         parameter_types = [p.type for p in definition.parameters]
         is_nonlocal = any(
-            isinstance(node, IsUp | IsArmed | ElapsedTicks | IsPaused) or reads_others(node)
+            isinstance(node, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused) or reads_others(node)
             for node in walk_with_definitions(definition.body, names)
         )
         if (

@@ -25,13 +25,9 @@ from oneleader.codegen.lean.text import (
     quantify,
     set_of,
 )
+from oneleader.spec import types
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Leader, Property, PropertyKind
-from oneleader.spec.types import (
-    MapType,
-    SetType,
-    Type,
-)
 
 RECORDED = "leaders_are_recorded"
 
@@ -85,8 +81,8 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
                 continue
             value = Text(f"s.{lean_names.fields['variable', kind.name, variable.name]} n", 9)
             bound: tuple[Bound, ...] = (Bound("n", of),)
-            inner: Type = variable.type
-            if isinstance(inner, MapType):
+            inner: types.Type = variable.type
+            if isinstance(inner, types.MapType):
                 bound, value = (*bound, Bound("k", lean_names.kinds[inner.key.kind])), Text(f"{value.text} k", 9)
                 inner = inner.value
             for number, limit in enumerate(emit_range_conditions(value, inner), 1):
@@ -138,7 +134,7 @@ def _build_standard_claims(lean_names: LeanNames, leader: Leader) -> Iterator[Cl
     )
     if leader.elected_by is None:
         return
-    assert isinstance(leader.elected_by.type, SetType)
+    assert isinstance(leader.elected_by.type, types.SetType)
     voter_kind = leader.elected_by.type.of.kind
     quorum = lean_names.quorums.get(voter_kind)
     if quorum is None:

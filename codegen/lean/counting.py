@@ -25,22 +25,7 @@ from oneleader.codegen.lean.text import (
     implication,
     negation,
 )
-from oneleader.spec.protocol import (
-    Arithmetic,
-    Compare,
-    Comparison,
-    Conditional,
-    Connective,
-    Constant,
-    Definition,
-    Everyone,
-    Expression,
-    Local,
-    Logical,
-    Not,
-    Notation,
-    Size,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.show import show
 from oneleader.spec.types import is_number
 
@@ -173,44 +158,44 @@ def emit_instances(lean_names: LeanNames) -> Iterator[str]:
 
 
 SIGNS = {
-    Comparison.EQUAL: "=",
-    Comparison.DIFFERENT: "≠",
-    Comparison.LESS: "<",
-    Comparison.LESS_EQUAL: "≤",
-    Comparison.GREATER: ">",
-    Comparison.GREATER_EQUAL: "≥",
+    ir.Comparison.EQUAL: "=",
+    ir.Comparison.DIFFERENT: "≠",
+    ir.Comparison.LESS: "<",
+    ir.Comparison.LESS_EQUAL: "≤",
+    ir.Comparison.GREATER: ">",
+    ir.Comparison.GREATER_EQUAL: "≥",
 }
 
 
-def _translate_quorum(part: Expression, definition: Definition, kind: str, lean_names: LeanNames) -> Text:
+def _translate_quorum(part: ir.Expression, definition: ir.Definition, kind: str, lean_names: LeanNames) -> Text:
     """Translate a quorum definition in terms of the size of the set `s` and the total `n`, using integers."""
 
-    def of(part: Expression) -> Text:
+    def of(part: ir.Expression) -> Text:
         match part:
-            case Size(Local() as counted) if counted.identity == definition.parameters[0].identity:
+            case ir.Size(ir.Local() as counted) if counted.identity == definition.parameters[0].identity:
                 return Text("(size s : Int)")
-            case Size(Everyone(of_set)) if of_set.of.kind == kind:
+            case ir.Size(ir.Everyone(of_set)) if of_set.of.kind == kind:
                 return Text("(n : Int)")
-            case Constant(bool() as truth, _):
+            case ir.Constant(bool() as truth, _):
                 return Text("True" if truth else "False")
-            case Constant(int() as number, _):
+            case ir.Constant(int() as number, _):
                 return Text(str(number)) if number >= 0 else Text(f"({number})")
-            case Arithmetic(operator, left, right) if operator.notation is Notation.CALL:
+            case ir.Arithmetic(operator, left, right) if operator.notation is ir.Notation.CALL:
                 return application(operator.value, of(left), of(right))
-            case Arithmetic(operator, left, right):
-                level = PRODUCT if operator.notation is Notation.PRODUCT else SUM
+            case ir.Arithmetic(operator, left, right):
+                level = PRODUCT if operator.notation is ir.Notation.PRODUCT else SUM
                 return apply_left_associative(of(left), operator.value, of(right), level)
-            case Compare(comparison, left, right) if is_number(left.type):
+            case ir.Compare(comparison, left, right) if is_number(left.type):
                 return apply_comparison(of(left), SIGNS[comparison], of(right))
-            case Not(operand):
+            case ir.Not(operand):
                 return negation(of(operand))
-            case Logical(Connective.AND, left, right):
+            case ir.Logical(ir.Connective.AND, left, right):
                 return conjunction(of(left), of(right))
-            case Logical(Connective.OR, left, right):
+            case ir.Logical(ir.Connective.OR, left, right):
                 return disjunction(of(left), of(right))
-            case Logical(Connective.IMPLIES, left, right):
+            case ir.Logical(ir.Connective.IMPLIES, left, right):
                 return implication(of(left), of(right))
-            case Conditional(condition, yes, no):
+            case ir.Conditional(condition, yes, no):
                 return choice(of(condition), of(yes), of(no))
             case _:
                 raise _make_quorum_error(part, definition, lean_names)
@@ -218,6 +203,6 @@ def _translate_quorum(part: Expression, definition: Definition, kind: str, lean_
     return of(part)
 
 
-def _make_quorum_error(part: Expression, definition: Definition, lean_names: LeanNames) -> InexpressibleError:
+def _make_quorum_error(part: ir.Expression, definition: ir.Definition, lean_names: LeanNames) -> InexpressibleError:
     reason = f"the Lean export cannot express `{show(part)}` for any number of processes"
     return lean_names.refuse("a quorum that is not defined by its size", reason, definition.span)

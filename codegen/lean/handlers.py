@@ -21,6 +21,7 @@ from oneleader.codegen.lean.text import (
     quantify,
     value_name,
 )
+from oneleader.spec import protocol as ir
 from oneleader.spec.environment import (
     HEALING,
     RECOVERY,
@@ -31,22 +32,7 @@ from oneleader.spec.environment import (
     steps_of_faults,
 )
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Call,
-    Fault,
-    Handler,
-    Local,
-    Message,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Procedure,
-    ProcessKind,
-    Protocol,
-    Variable,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 from oneleader.spec.types import (
     BoolType,
@@ -103,7 +89,7 @@ def quote_source(lean_names: LeanNames, span: Span) -> Lines:
     return comment(*quote(lean_names.protocol.source, span))
 
 
-def bind_parameters(lean_names: LeanNames, locals: tuple[Local, ...], names: tuple[str, ...]) -> tuple[Bound, ...]:
+def bind_parameters(lean_names: LeanNames, locals: tuple[ir.Local, ...], names: tuple[str, ...]) -> tuple[Bound, ...]:
     return tuple(Bound(name, lean_names.translate_type(item.type)) for name, item in zip(names, locals, strict=True))
 
 
@@ -121,12 +107,12 @@ def write_procedures(output: HandlerOutput) -> None:
         output.define(known.procedures[procedure.name], given, known.state, lines, quote_source(known, procedure.span))
 
 
-def _sort_procedures(protocol: Protocol) -> list[Procedure]:
-    ordered: dict[str, Procedure] = {}
+def _sort_procedures(protocol: Protocol) -> list[ir.Procedure]:
+    ordered: dict[str, ir.Procedure] = {}
 
-    def add(procedure: Procedure) -> None:
+    def add(procedure: ir.Procedure) -> None:
         for part in walk_nodes(procedure.body):
-            if isinstance(part, Call) and part.procedure not in ordered:
+            if isinstance(part, ir.Call) and part.procedure not in ordered:
                 add(protocol.procedure(part.procedure))
         ordered.setdefault(procedure.name, procedure)
 
@@ -135,7 +121,7 @@ def _sort_procedures(protocol: Protocol) -> list[Procedure]:
     return list(ordered.values())
 
 
-def _define_handler(output: HandlerOutput, handler: Handler, wanted: str, locals: tuple[Local, ...]) -> str:
+def _define_handler(output: HandlerOutput, handler: ir.Handler, wanted: str, locals: tuple[ir.Local, ...]) -> str:
     known = output.known
     place, names = Context(known, known.names.open_scope()).bind_locals(*locals)
     name = known.names.allocate(wanted)
@@ -147,7 +133,7 @@ def _define_handler(output: HandlerOutput, handler: Handler, wanted: str, locals
 
 def _dispatch_handlers(
     output: HandlerOutput,
-    handlers: tuple[tuple[str, Handler, tuple[Local, ...]], ...],
+    handlers: tuple[tuple[str, ir.Handler, tuple[ir.Local, ...]], ...],
     names: tuple[str, ...],
     place: Context,
 ) -> Lines:
@@ -193,16 +179,16 @@ def write_events(output: HandlerOutput) -> None:
         _define_partition(output, HEALING, None)
 
 
-def start_of(output: HandlerOutput, kind: ProcessKind) -> str | None:
+def start_of(output: HandlerOutput, kind: ir.ProcessKind) -> str | None:
     """Return the name of a process type's start definition, or None if it has no `on start` handler."""
     return _name_of_start(output.known, kind) if find_start_handlers(output.known.protocol, kind.name) else None
 
 
-def _name_of_start(lean_names: LeanNames, kind: ProcessKind) -> str:
+def _name_of_start(lean_names: LeanNames, kind: ir.ProcessKind) -> str:
     return "starts" if len(lean_names.kinds) == 1 else f"{lean_names.kinds[kind.name]}_starts"
 
 
-def _define_start(output: HandlerOutput, kind: ProcessKind) -> None:
+def _define_start(output: HandlerOutput, kind: ir.ProcessKind) -> None:
     known = output.known
     handlers = tuple(
         (_define_handler(output, h, "on_start", ()), h, ()) for h in find_start_handlers(known.protocol, kind.name)
@@ -213,11 +199,11 @@ def _define_start(output: HandlerOutput, kind: ProcessKind) -> None:
         output.define(_name_of_start(known, kind), bind_state(known, kind.name), known.state, lines, [])
 
 
-def _define_delivery(output: HandlerOutput, message: Message) -> None:
+def _define_delivery(output: HandlerOutput, message: ir.Message) -> None:
     known = output.known
     handlers = []
     for handler in find_message_handlers(known.protocol, message.name):
-        assert isinstance(handler.event, OnMessage)
+        assert isinstance(handler.event, ir.OnMessage)
         locals = (handler.event.sender, *handler.event.parameters)
         handlers.append((_define_handler(output, handler, f"on_{message.name}", locals), handler, locals))
     if not handlers:
@@ -239,7 +225,7 @@ def _define_delivery(output: HandlerOutput, message: Message) -> None:
     _add_step(output, name, (self, *about), tuple(when), " ".join((name, "s", "self", *names)), "may be redelivered")
 
 
-def _define_timeout(output: HandlerOutput, kind: ProcessKind, timer: str) -> None:
+def _define_timeout(output: HandlerOutput, kind: ir.ProcessKind, timer: str) -> None:
     known = output.known
     handlers = tuple(
         (_define_handler(output, h, f"on_timeout_{timer}", ()), h, ())
@@ -255,15 +241,15 @@ def _define_timeout(output: HandlerOutput, kind: ProcessKind, timer: str) -> Non
     _add_step(output, name, (self,), when, f"{name} s self", "at any time")
 
 
-def _define_request(output: HandlerOutput, kind: ProcessKind, handler: Handler) -> None:
+def _define_request(output: HandlerOutput, kind: ir.ProcessKind, handler: ir.Handler) -> None:
     """Define the step for an action, or for an input with arbitrary arguments."""
     known = output.known
     match handler.event:
-        case OnAction(wanted):
-            locals: tuple[Local, ...] = ()
-        case OnInput(wanted, locals):
+        case ir.OnAction(wanted):
+            locals: tuple[ir.Local, ...] = ()
+        case ir.OnInput(wanted, locals):
             pass
-        case OnStart() | OnTimeout() | OnMessage():
+        case ir.OnStart() | ir.OnTimeout() | ir.OnMessage():
             return
         case _:
             assert_never(handler.event)
@@ -307,7 +293,7 @@ def _add_step(
 # Faults --------------------------------------------------------------------------------------------------------------
 
 
-def translate_initial_value(lean_names: LeanNames, variable: Variable) -> Text:
+def translate_initial_value(lean_names: LeanNames, variable: ir.Variable) -> Text:
     """Return the initial value of a variable."""
     value, of = variable.initial, variable.type
     entry = isinstance(of, MapType)
@@ -334,14 +320,16 @@ def _literal(lean_names: LeanNames, value: object, of: Type) -> Text:
     return Text(str(value))
 
 
-def _count_fault(lean_names: LeanNames, fault: Fault | None) -> tuple[Lines, tuple[Text, ...]]:
+def _count_fault(lean_names: LeanNames, fault: ir.Fault | None) -> tuple[Lines, tuple[Text, ...]]:
     if fault is None or fault.up_to is None:
         return [], ()
     times = lean_names.fields[fault_counter_key(fault)]
     return [f"let s := {{ s with {times} := s.{times} + 1 }}"], (Text(f"s.{times} < {fault.up_to}", 6),)
 
 
-def _define_process_fault(output: HandlerOutput, kind: ProcessKind, step: ProcessStep, fault: Fault | None) -> None:
+def _define_process_fault(
+    output: HandlerOutput, kind: ir.ProcessKind, step: ProcessStep, fault: ir.Fault | None
+) -> None:
     known = output.known
     place = Context(known, known.names.open_scope())
     lines, guards = _count_fault(known, fault)
@@ -366,7 +354,7 @@ def _define_process_fault(output: HandlerOutput, kind: ProcessKind, step: Proces
     _add_step(output, name, (Bound("self", known.kinds[kind.name]),), when, f"{name} s self", "")
 
 
-def _define_partition(output: HandlerOutput, step: NetworkStep, fault: Fault | None) -> None:
+def _define_partition(output: HandlerOutput, step: NetworkStep, fault: ir.Fault | None) -> None:
     """Define a partition or healing step. Any set of processes may be cut off, and healing empties that set."""
     known = output.known
     lines, guards = _count_fault(known, fault)

@@ -22,70 +22,10 @@ from oneleader.codegen.lean.text import (
     function,
     negation,
 )
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comprehension,
-    Conditional,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    For,
-    Handler,
-    If,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Let,
-    Local,
-    Logical,
-    Member,
-    Message,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Pass,
-    Procedure,
-    ProcessKind,
-    Protocol,
-    Quantification,
-    Read,
-    Reset,
-    Self,
-    Send,
-    SetOf,
-    SetOperation,
-    Size,
-    Statement,
-    Stop,
-    Subset,
-    Unreachable,
-    Wait,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
+from oneleader.spec.protocol import Protocol
 
 Lines = list[str]
 FAILED = ("failed",)
@@ -103,18 +43,18 @@ def put(place: Context, field: Field, value: Text, key: str | None = None) -> st
     )
 
 
-def translate_block(statements: tuple[Statement, ...], place: Context, kind: ProcessKind) -> Lines:
+def translate_block(statements: tuple[ir.Statement, ...], place: Context, kind: ir.ProcessKind) -> Lines:
     """Translate a block to lines that evaluate to the final state."""
     lines: Lines = []
     for position, statement in enumerate(statements):
-        if isinstance(statement, If) and position + 1 == len(statements):
+        if isinstance(statement, ir.If) and position + 1 == len(statements):
             return [*lines, *_translate_if(statement, place, kind)]
         made, place = _translate_statement(statement, place, kind)
         lines += made
     return [*lines, "s"]
 
 
-def _translate_if(statement: If, place: Context, kind: ProcessKind) -> Lines:
+def _translate_if(statement: ir.If, place: Context, kind: ir.ProcessKind) -> Lines:
     lines: Lines = []
     word = "if"
     for arm in statement.arms:
@@ -124,17 +64,17 @@ def _translate_if(statement: If, place: Context, kind: ProcessKind) -> Lines:
     return lines if statement.arms[-1].condition is None else [*lines, "else s"]
 
 
-def _translate_statement(statement: Statement, place: Context, kind: ProcessKind) -> tuple[Lines, Context]:
+def _translate_statement(statement: ir.Statement, place: Context, kind: ir.ProcessKind) -> tuple[Lines, Context]:
     known = place.known
     match statement:
-        case Assign():
+        case ir.Assign():
             return _assign(statement, place, kind), place
-        case If():
+        case ir.If():
             return [
                 f"let s : {place.known.state} :=",
                 *(f"  {line}" for line in _translate_if(statement, place, kind)),
             ], place
-        case Send(message, arguments, receiver):
+        case ir.Send(message, arguments, receiver):
             to = translate_expression(receiver, place)
 
             def is_it(recipient: str) -> Text:
@@ -143,9 +83,9 @@ def _translate_statement(statement: Statement, place: Context, kind: ProcessKind
             def is_held(recipient: str) -> Text:
                 return apply_comparison(to, "=", Text(f"some {recipient}", APPLIED))
 
-            is_to = is_held if isinstance(receiver.type, OptionType) else is_it
+            is_to = is_held if isinstance(receiver.type, types.OptionType) else is_it
             return _translate_send(known.protocol.message(message), arguments, is_to, place), place
-        case Broadcast(message, arguments):
+        case ir.Broadcast(message, arguments):
             declared = known.protocol.message(message)
 
             def is_other(recipient: str) -> Text:
@@ -154,11 +94,11 @@ def _translate_statement(statement: Statement, place: Context, kind: ProcessKind
                 )
 
             return _translate_send(declared, arguments, is_other, place), place
-        case Reset(timer):
+        case ir.Reset(timer):
             return [put(place, ("timer", kind.name, timer), TRUE)], place
-        case Stop(timer):
+        case ir.Stop(timer):
             return [put(place, ("timer", kind.name, timer), FALSE)], place
-        case Let(local, value):
+        case ir.Let(local, value):
             inside, (name,) = place.bind_locals(local)
             return [
                 (
@@ -166,33 +106,33 @@ def _translate_statement(statement: Statement, place: Context, kind: ProcessKind
                     f"{translate_expression(value, place, local.type).text}"
                 )
             ], inside
-        case For():
+        case ir.For():
             return _translate_for(statement, place, kind), place
-        case Call(procedure, arguments):
+        case ir.Call(procedure, arguments):
             declared_procedure = known.protocol.procedure(procedure)
             pairs = list(zip(arguments, declared_procedure.parameters, strict=True))
             lines = [line for value, p in pairs for line in _check_range(value, p.type, place)]
             given = [translate_expression(value, place, p.type) for value, p in pairs]
             call = application(known.procedures[procedure], Text("s"), Text(place.me), *given)
             return [*lines, f"let s := {call.text}"], place
-        case Pass():
+        case ir.Pass():
             return [], place
-        case Assert(condition):
+        case ir.Assert(condition):
             return [_record_failure(negation(translate_expression(condition, place)), place)], place
-        case Unreachable():
+        case ir.Unreachable():
             return [_record_failure(TRUE, place)], place
-        case Wait():
+        case ir.Wait():
             raise known.refuse("`wait`", "the Lean export cannot postpone a message", statement.span)
-        case Choose():
+        case ir.Choose():
             raise known.refuse("`choose`", "the Lean export supports only deterministic handlers", statement.span)
         case _:
             assert_never(statement)
 
 
-def _assign(statement: Assign, place: Context, kind: ProcessKind) -> Lines:
-    of: Type = kind.variable(statement.variable).type
+def _assign(statement: ir.Assign, place: Context, kind: ir.ProcessKind) -> Lines:
+    of: types.Type = kind.variable(statement.variable).type
     field = ("variable", kind.name, statement.variable)
-    if not isinstance(of, MapType) or (isinstance(statement.value.type, MapType) and statement.key is None):
+    if not isinstance(of, types.MapType) or (isinstance(statement.value.type, types.MapType) and statement.key is None):
         return [
             *_check_range(statement.value, of, place),
             put(place, field, translate_expression(statement.value, place, of)),
@@ -207,7 +147,7 @@ def _assign(statement: Assign, place: Context, kind: ProcessKind) -> Lines:
 
 
 def _translate_send(
-    message: Message, arguments: tuple[Expression, ...], is_to: Callable[[str], Text], place: Context
+    message: ir.Message, arguments: tuple[ir.Expression, ...], is_to: Callable[[str], Text], place: Context
 ) -> Lines:
     """Return the lines that put a message in flight to every process that satisfies `is_to`."""
     pairs = list(zip(arguments, message.parameters, strict=True))
@@ -220,7 +160,7 @@ def _translate_send(
     matches = [apply_comparison(Text(sender), "=", Text(place.me)), is_to(to)]
     for name, (value, (_, of)) in zip(parameter_names, pairs, strict=True):
         carried = translate_expression(value, place, of)
-        if isinstance(of, SetType | MapType) or place.known.translate_type(of) == "Prop":
+        if isinstance(of, types.SetType | types.MapType) or place.known.translate_type(of) == "Prop":
             matches.append(Text(f"{name} = {carried.parenthesize_below(SUM)}", COMPARED))
         else:
             matches.append(apply_comparison(Text(name), "=", carried))
@@ -236,12 +176,12 @@ def _record_failure(when: Text, place: Context) -> str:
     return emit_update(place, FAILED, disjunction(Text(f"s.{place.known.fields[FAILED]}"), when).text)
 
 
-def _check_range(value: Expression, of: Type, place: Context) -> Lines:
+def _check_range(value: ir.Expression, of: types.Type, place: Context) -> Lines:
     """Return the lines that record a failure if a value is outside the type that stores it."""
     if fits(value, of, place.known.protocol):
         return []
-    inner = of.of if isinstance(of, OptionType) else of
-    if not isinstance(inner, IntType) or isinstance(value.type, OptionType | MapType):
+    inner = of.of if isinstance(of, types.OptionType) else of
+    if not isinstance(inner, types.IntType) or isinstance(value.type, types.OptionType | types.MapType):
         raise place.known.refuse(
             "a value that may be out of range", f"the Lean export cannot check the range of `{of}`", value.span
         )
@@ -251,80 +191,103 @@ def _check_range(value: Expression, of: Type, place: Context) -> Lines:
     return [_record_failure(disjunction(*outside), place)]
 
 
-def fits(value: Expression, of: Type, protocol: Protocol) -> bool:
+def fits(value: ir.Expression, of: types.Type, protocol: Protocol) -> bool:
     """Return whether a value is statically known to be in a type. All numbers are natural, so a `nat` holds any."""
     match of:
-        case OptionType(inner) | MapType(_, inner) if isinstance(value.type, type(of)):
-            is_none = isinstance(value, Constant) and value.value is None
+        case types.OptionType(inner) | types.MapType(_, inner) if isinstance(value.type, type(of)):
+            is_none = isinstance(value, ir.Constant) and value.value is None
             return is_none or (_inside(value.type, inner) and (not _has_range(inner) or _is_as_typed(value, protocol)))
-        case OptionType(inner) | MapType(_, inner):
+        case types.OptionType(inner) | types.MapType(_, inner):
             return fits(value, inner, protocol)
-        case IntType(low, high):
-            if isinstance(value, Constant):
+        case types.IntType(low, high):
+            if isinstance(value, ir.Constant):
                 return bool(low <= value.value <= high)
             return _inside(value.type, of) and _is_as_typed(value, protocol)
-        case BoolType() | EnumType() | NatType() | NumberType() | ProcessType() | SetType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.NumberType()
+            | types.ProcessType()
+            | types.SetType()
+        ):
             return True
         case _:
             assert_never(of)
 
 
-def _has_range(of: Type) -> bool:
-    return isinstance(of.of if isinstance(of, OptionType) else of, IntType)
+def _has_range(of: types.Type) -> bool:
+    return isinstance(of.of if isinstance(of, types.OptionType) else of, types.IntType)
 
 
-def _is_as_typed(value: Expression, protocol: Protocol) -> bool:
+def _is_as_typed(value: ir.Expression, protocol: Protocol) -> bool:
     """Return whether a value is known to be in the range of its own type.
 
     The arguments of a definition are not range-checked, and neither is the value of a `let`.
     """
     match value:
-        case Apply(definition):
+        case ir.Apply(definition):
             return _is_as_typed(protocol.definition(definition).body, protocol)
-        case Local(identity):
+        case ir.Local(identity):
             if any(item.identity == identity for definition in protocol.definitions for item in definition.parameters):
                 return False
             steps = walk_nodes((protocol.handlers, protocol.procedures))
-            named = (item.value for item in steps if isinstance(item, Let) and item.local.identity == identity)
+            named = (item.value for item in steps if isinstance(item, ir.Let) and item.local.identity == identity)
             return all(_is_as_typed(item, protocol) for item in named)
-        case Conditional(_, yes, no):
+        case ir.Conditional(_, yes, no):
             return _is_as_typed(yes, protocol) and _is_as_typed(no, protocol)
-        case (Constant() | Self() | Read() | Entry() | Not() | Logical() | Compare() | Arithmetic() | OneOf()) | (
-            Member()
-            | Subset()
-            | SetOf()
-            | Everyone()
-            | Comprehension()
-            | SetOperation()
-            | Size()
-            | Quantification()
-            | Neighbour()
+        case (
+            ir.Constant()
+            | ir.Self()
+            | ir.Read()
+            | ir.Entry()
+            | ir.Not()
+            | ir.Logical()
+            | ir.Compare()
+            | ir.Arithmetic()
+            | ir.OneOf()
+        ) | (
+            ir.Member()
+            | ir.Subset()
+            | ir.SetOf()
+            | ir.Everyone()
+            | ir.Comprehension()
+            | ir.SetOperation()
+            | ir.Size()
+            | ir.Quantification()
+            | ir.Neighbour()
         ):
             return True
         case (
-            IsArmed() | IsUp() | ElapsedTicks() | IsPaused() | Next() | MessageQuantification() | LeaderQuantification()
+            ir.IsArmed()
+            | ir.IsUp()
+            | ir.ElapsedTicks()
+            | ir.IsPaused()
+            | ir.Next()
+            | ir.MessageQuantification()
+            | ir.LeaderQuantification()
         ):
             return True
         case _:
             assert_never(value)
 
 
-def _inside(source: Type, other: Type) -> bool:
-    if isinstance(source, OptionType):
+def _inside(source: types.Type, other: types.Type) -> bool:
+    if isinstance(source, types.OptionType):
         source = source.of
-    elif isinstance(source, MapType):
+    elif isinstance(source, types.MapType):
         source = source.value
-    if isinstance(other, OptionType | MapType):
-        return _inside(source, other.of if isinstance(other, OptionType) else other.value)
-    if not isinstance(other, IntType):
+    if isinstance(other, types.OptionType | types.MapType):
+        return _inside(source, other.of if isinstance(other, types.OptionType) else other.value)
+    if not isinstance(other, types.IntType):
         return True
-    return isinstance(source, IntType) and other.low <= source.low and source.high <= other.high
+    return isinstance(source, types.IntType) and other.low <= source.low and source.high <= other.high
 
 
 # Loops ---------------------------------------------------------------------------------------------------------------
 
 
-def _translate_for(statement: For, place: Context, kind: ProcessKind) -> Lines:
+def _translate_for(statement: ir.For, place: Context, kind: ir.ProcessKind) -> Lines:
     """Translate a loop by running each iteration independently and merging the results.
 
     This is valid because an iteration only sends to its own process and assigns the map entries at that process.
@@ -357,39 +320,43 @@ def _translate_for(statement: For, place: Context, kind: ProcessKind) -> Lines:
     return [*lines, f"let s := {{ s with {', '.join(parts)} }}"] if parts else []
 
 
-def find_changed_fields(statements: Iterable[Statement], protocol: Protocol, kind: ProcessKind) -> tuple[Field, ...]:
+def find_changed_fields(
+    statements: Iterable[ir.Statement], protocol: Protocol, kind: ir.ProcessKind
+) -> tuple[Field, ...]:
     """Return the distinct fields of the state that the statements may change."""
     return tuple(dict.fromkeys(_iter_changed_fields(statements, protocol, kind)))
 
 
-def _iter_changed_fields(statements: Iterable[Statement], protocol: Protocol, kind: ProcessKind) -> Iterator[Field]:
+def _iter_changed_fields(
+    statements: Iterable[ir.Statement], protocol: Protocol, kind: ir.ProcessKind
+) -> Iterator[Field]:
     for statement in statements:
         match statement:
-            case Assign(variable, _, value):
+            case ir.Assign(variable, _, value):
                 yield "variable", kind.name, variable
                 of = kind.variable(variable).type
                 if not fits(value, of, protocol):
                     yield FAILED
-            case If(arms):
+            case ir.If(arms):
                 for arm in arms:
                     yield from _iter_changed_fields(arm.body, protocol, kind)
-            case Send(message, arguments) | Broadcast(message, arguments):
+            case ir.Send(message, arguments) | ir.Broadcast(message, arguments):
                 yield "message", message
                 declared = protocol.message(message).parameters
                 if not all(fits(value, of, protocol) for value, (_, of) in zip(arguments, declared, strict=True)):
                     yield FAILED
-            case Reset(timer) | Stop(timer):
+            case ir.Reset(timer) | ir.Stop(timer):
                 yield "timer", kind.name, timer
-            case For(_, _, inner):
+            case ir.For(_, _, inner):
                 yield from _iter_changed_fields(inner, protocol, kind)
-            case Call(name, arguments):
+            case ir.Call(name, arguments):
                 procedure = protocol.procedure(name)
                 if not all(fits(v, p.type, protocol) for v, p in zip(arguments, procedure.parameters, strict=True)):
                     yield FAILED
                 yield from _iter_changed_fields(procedure.body, protocol, kind)
-            case Assert() | Unreachable():
+            case ir.Assert() | ir.Unreachable():
                 yield FAILED
-            case Let() | Pass() | Wait() | Choose():
+            case ir.Let() | ir.Pass() | ir.Wait() | ir.Choose():
                 pass
             case _:
                 assert_never(statement)
@@ -397,5 +364,5 @@ def _iter_changed_fields(statements: Iterable[Statement], protocol: Protocol, ki
 
 def may_fail(protocol: Protocol) -> bool:
     """Return whether any handler or procedure may fail, including procedures that are never called."""
-    written: tuple[Handler | Procedure, ...] = (*protocol.handlers, *protocol.procedures)
+    written: tuple[ir.Handler | ir.Procedure, ...] = (*protocol.handlers, *protocol.procedures)
     return any(FAILED in _iter_changed_fields(item.body, protocol, protocol.kind(item.kind)) for item in written)

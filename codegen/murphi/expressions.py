@@ -34,44 +34,8 @@ from oneleader.codegen.murphi.values import (
     read_variable,
     select_value,
 )
+from oneleader.spec import protocol as ir
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    Definition,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import MapType, SetType, Type, is_number
 
 
@@ -92,7 +56,7 @@ class Scope:
 # Values --------------------------------------------------------------------------------------------------------------
 
 
-def translate_scalar(expression: Expression, scope: Scope) -> Code:
+def translate_scalar(expression: ir.Expression, scope: Scope) -> Code:
     """Translate a scalar, or the content of an option that is known to be present."""
     translated = translate_value(expression, scope)
     if isinstance(translated, OptionCode):
@@ -101,60 +65,60 @@ def translate_scalar(expression: Expression, scope: Scope) -> Code:
     return translated
 
 
-def translate_set(expression: Expression, scope: Scope) -> SetCode:
+def translate_set(expression: ir.Expression, scope: Scope) -> SetCode:
     translated = translate_value(expression, scope)
     assert isinstance(translated, SetCode), expression
     return translated
 
 
-def translate_value(expression: Expression, scope: Scope) -> ValueCode:
+def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
     """Translate an expression to its `ValueCode` representation."""
     tables = scope.made
     match expression:
-        case Constant():
+        case ir.Constant():
             if expression.value is None:
                 return OptionCode(FALSE, FALSE)
             if isinstance(expression.value, frozenset):
                 return SetCode(lambda element: FALSE)
             negative = is_number(expression.type) and expression.value < 0
             return Code(format_constant(expression.value, tables), SUM if negative else ATOM)
-        case Local():
+        case ir.Local():
             return scope.locals[expression.identity]
-        case Self():
+        case ir.Self():
             assert scope.me is not None
             return scope.me
-        case Read():
+        case ir.Read():
             return _read(expression, scope)
-        case Entry():
+        case ir.Entry():
             mapped = translate_value(expression.map, scope)
             assert isinstance(mapped, MapCode)
             return mapped.entry(translate_scalar(expression.key, scope))
-        case Not():
+        case ir.Not():
             return negate(translate_scalar(expression.operand, scope))
-        case Logical():
+        case ir.Logical():
             left, right = translate_scalar(expression.left, scope), translate_scalar(expression.right, scope)
             match expression.connective:
-                case Connective.AND:
+                case ir.Connective.AND:
                     return all_of((left, right))
-                case Connective.OR:
+                case ir.Connective.OR:
                     return any_of((left, right))
-                case Connective.IMPLIES:
+                case ir.Connective.IMPLIES:
                     return implies(left, right)
                 case _:
                     assert_never(expression.connective)
-        case Compare():
+        case ir.Compare():
             return _translate_comparison(expression, scope)
-        case Arithmetic():
+        case ir.Arithmetic():
             return _translate_arithmetic(
                 expression.operator, translate_scalar(expression.left, scope), translate_scalar(expression.right, scope)
             )
-        case OneOf():
+        case ir.OneOf():
             subject = translate_value(expression.value, scope)
             parts = [
                 translate_equality(subject, translate_value(a, scope), a.type, scope) for a in expression.alternatives
             ]
             return any_of(parts)
-        case Member():
+        case ir.Member():
             element, contains = (
                 translate_value(expression.element, scope),
                 translate_set(expression.set, scope).contains,
@@ -163,43 +127,43 @@ def translate_value(expression: Expression, scope: Scope) -> ValueCode:
                 return FALSE if element.some == FALSE else all_of((element.some, contains(element.value)))
             assert isinstance(element, Code)
             return contains(element)
-        case Subset():
+        case ir.Subset():
             left_set, right_set = translate_set(expression.left, scope), translate_set(expression.right, scope)
             name, variable = _allocate_variable(kind_of(expression.left.type), scope)
             inside = implies(left_set.contains(variable), right_set.contains(variable))
             return _for_all(name, kind_of(expression.left.type), inside, scope)
-        case SetOf():
+        case ir.SetOf():
             elements = [translate_scalar(element, scope) for element in expression.elements]
             return SetCode(lambda x: any_of(compare("=", x, element) for element in elements))
-        case Everyone():
+        case ir.Everyone():
             return SetCode(lambda element: TRUE)
-        case Comprehension():
+        case ir.Comprehension():
             domain, condition = translate_set(expression.domain, scope), expression.condition
             identity = expression.variable.identity
             return SetCode(
                 lambda x: all_of((domain.contains(x), translate_scalar(condition, bind(scope, identity, x))))
             )
-        case SetOperation():
+        case ir.SetOperation():
             first_set, second_set = translate_set(expression.left, scope), translate_set(expression.right, scope)
             match expression.operator:
-                case SetOperator.UNION:
+                case ir.SetOperator.UNION:
                     return SetCode(lambda x: any_of((first_set.contains(x), second_set.contains(x))))
-                case SetOperator.DIFFERENCE:
+                case ir.SetOperator.DIFFERENCE:
                     return SetCode(lambda x: all_of((first_set.contains(x), negate(second_set.contains(x)))))
-                case SetOperator.INTERSECTION:
+                case ir.SetOperator.INTERSECTION:
                     return SetCode(lambda x: all_of((first_set.contains(x), second_set.contains(x))))
                 case _:
                     assert_never(expression.operator)
-        case Size():
+        case ir.Size():
             return translate_size(expression, scope)
-        case Quantification():
+        case ir.Quantification():
             domain, kind = translate_set(expression.domain, scope), kind_of(expression.domain.type)
             name, variable = _allocate_variable(kind, scope, expression.variable.name)
             body = translate_scalar(expression.body, bind(scope, expression.variable.identity, variable))
-            if expression.quantifier is Quantifier.EXISTS:
+            if expression.quantifier is ir.Quantifier.EXISTS:
                 return _exists(name, kind, all_of((domain.contains(variable), body)), scope)
             return _for_all(name, kind, implies(domain.contains(variable), body), scope)
-        case MessageQuantification():
+        case ir.MessageQuantification():
             if expression.is_beside and tables.instance.network.is_growing_set:
                 return translate_scalar(expand_pair_quantifier(expression), scope)
             return quantify_messages(
@@ -208,31 +172,31 @@ def translate_value(expression: Expression, scope: Scope) -> ValueCode:
                 tables,
                 scope.names,
             )
-        case LeaderQuantification():
+        case ir.LeaderQuantification():
             return quantify_leaders(
                 expression,
                 lambda bindings: translate_scalar(expression.body, extend_scope(scope, bindings)),
                 tables,
                 scope.names,
             )
-        case Conditional():
+        case ir.Conditional():
             chooser = translate_scalar(expression.condition, scope)
             return select_value(chooser, translate_value(expression.yes, scope), translate_value(expression.no, scope))
-        case Neighbour():
+        case ir.Neighbour():
             count = tables.instance.size(expression.type.kind)
             other = expression.offset % count
             return Code(f"(({translate_scalar(expression.process, scope).as_operand()} + {other}) % {count})")
-        case Apply():
+        case ir.Apply():
             return _translate_application(expression, scope)
-        case IsArmed():
+        case ir.IsArmed():
             kind_names = tables.kinds[kind_of(expression.process.type)]
             return Code(f"{_locate_process_state(expression.process, scope)}.{kind_names.armed[expression.timer]}")
-        case IsUp():
+        case ir.IsUp():
             up = tables.kinds[kind_of(expression.process.type)].up
             return TRUE if up is None else Code(f"{_locate_process_state(expression.process, scope)}.{up}")
-        case Next():
+        case ir.Next():
             return translate_value(expression.operand, replace(scope, before=None))
-        case ElapsedTicks() | IsPaused():
+        case ir.ElapsedTicks() | ir.IsPaused():
             raise TypeError(f"no variable, see spec.clocks: {expression}")
         case _:
             assert_never(expression)
@@ -247,35 +211,35 @@ def extend_scope(scope: Scope, bound: Mapping[int, ValueCode]) -> Scope:
     return replace(scope, locals={**scope.locals, **bound})
 
 
-def _locate_process_state(process: Expression, scope: Scope) -> str:
+def _locate_process_state(process: ir.Expression, scope: Scope) -> str:
     kind = kind_of(process.type)
     states = scope.made.kinds[kind].states if scope.before is None else scope.before[kind]
     return f"{states}[{translate_scalar(process, scope).text}]"
 
 
-def _read(expression: Read, scope: Scope) -> ValueCode:
+def _read(expression: ir.Read, scope: Scope) -> ValueCode:
     kind = kind_of(expression.process.type)
     field = scope.made.kinds[kind].fields[expression.variable]
     return read_variable(f"{_locate_process_state(expression.process, scope)}.{field}", expression.type)
 
 
-def _translate_comparison(expression: Compare, scope: Scope) -> Code:
+def _translate_comparison(expression: ir.Compare, scope: Scope) -> Code:
     left, right = translate_value(expression.left, scope), translate_value(expression.right, scope)
     match expression.comparison:
-        case Comparison.EQUAL:
+        case ir.Comparison.EQUAL:
             return translate_equality(left, right, _get_comparison_type(expression), scope)
-        case Comparison.DIFFERENT:
+        case ir.Comparison.DIFFERENT:
             if isinstance(left, Code) and isinstance(right, Code):
                 return compare("!=", left, right)
             return negate(translate_equality(left, right, _get_comparison_type(expression), scope))
-        case Comparison.GREATER | Comparison.GREATER_EQUAL | Comparison.LESS | Comparison.LESS_EQUAL:
+        case ir.Comparison.GREATER | ir.Comparison.GREATER_EQUAL | ir.Comparison.LESS | ir.Comparison.LESS_EQUAL:
             smaller, larger = translate_scalar(expression.left, scope), translate_scalar(expression.right, scope)
             return compare(expression.comparison.value, smaller, larger)
         case _:
             assert_never(expression.comparison)
 
 
-def _get_comparison_type(expression: Compare) -> Type:
+def _get_comparison_type(expression: ir.Compare) -> Type:
     """Return the type that determines how two values are compared. For sets and maps, it gives the index type."""
     return expression.left.type
 
@@ -312,15 +276,15 @@ def translate_equality(left: ValueCode, right: ValueCode, of: Type, scope: Scope
     raise TypeError(f"not comparable: {left} and {right}")
 
 
-def _translate_arithmetic(operator: Operator, left: Code, right: Code) -> Code:
+def _translate_arithmetic(operator: ir.Operator, left: Code, right: Code) -> Code:
     match operator:
-        case Operator.MINIMUM:
+        case ir.Operator.MINIMUM:
             return conditional(compare("<", left, right), left, right)
-        case Operator.MAXIMUM:
+        case ir.Operator.MAXIMUM:
             return conditional(compare(">", left, right), left, right)
-        case Operator.TIMES:
+        case ir.Operator.TIMES:
             return Code(f"{left.as_operand()} * {right.as_operand()}", SUM)
-        case Operator.MINUS | Operator.PLUS:
+        case ir.Operator.MINUS | ir.Operator.PLUS:
             return Code(f"{operand(left)} {operator.value} {right.as_operand()}", SUM)
         case _:
             assert_never(operator)
@@ -346,7 +310,7 @@ def _exists(name: str, kind: str, body: Code, scope: Scope) -> Code:
 # Functions -----------------------------------------------------------------------------------------------------------
 
 
-def translate_size(expression: Size, scope: Scope) -> Code:
+def translate_size(expression: ir.Size, scope: Scope) -> Code:
     """Translate the size of a set.
 
     Counting needs a loop, so it becomes a function: one for each set expression, and one for each type of stored set.
@@ -354,7 +318,7 @@ def translate_size(expression: Size, scope: Scope) -> Code:
     tables = scope.made
     kind = kind_of(expression.set.type)
     elements = translate_set(expression.set, scope)
-    if isinstance(expression.set, Everyone):
+    if isinstance(expression.set, ir.Everyone):
         return Code(str(tables.instance.size(kind)))
     if elements.place is not None:
         set_type = translate_type(expression.set.type, None, tables)
@@ -397,7 +361,7 @@ class FunctionSignature(NamedTuple):
     scope: Scope
 
 
-def extract_parameters(tree: Expression, scope: Scope) -> FunctionSignature:
+def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
     """Return the parameters, the call arguments and the inner scope of a function that computes `tree`.
 
     The function reads the current state directly. Copies of the previous state are passed as parameters.
@@ -415,7 +379,7 @@ def extract_parameters(tree: Expression, scope: Scope) -> FunctionSignature:
         return name
 
     me = None
-    self_reference = next((part for part in walk(tree) if isinstance(part, Self)), None)
+    self_reference = next((part for part in walk(tree) if isinstance(part, ir.Self)), None)
     if self_reference is not None:
         assert scope.me is not None
         parameters.append(f"self: {tables.kinds[self_reference.type.kind].type}")
@@ -448,20 +412,20 @@ def extract_parameters(tree: Expression, scope: Scope) -> FunctionSignature:
     before = None
     if scope.before is not None:
         before = {}
-        for kind in {kind_of(p.process.type) for p in walk(tree) if isinstance(p, Read | IsArmed | IsUp)}:
+        for kind in {kind_of(p.process.type) for p in walk(tree) if isinstance(p, ir.Read | ir.IsArmed | ir.IsUp)}:
             kind_names = tables.kinds[kind]
             before[kind] = parameter(scope.before[kind], kind_names.states_type, scope.before[kind])
     return FunctionSignature(parameters, arguments, Scope(tables, me, inner, names, before))
 
 
-def as_function(definition: Definition) -> bool:
+def as_function(definition: ir.Definition) -> bool:
     """Return whether a definition can be a Murphi function, which restricts its parameter and result types."""
     return is_scalar(definition.body.type) and all(
         is_scalar(parameter.type) or isinstance(parameter.type, SetType) for parameter in definition.parameters
     )
 
 
-def _translate_application(expression: Apply, scope: Scope) -> ValueCode:
+def _translate_application(expression: ir.Apply, scope: Scope) -> ValueCode:
     """Translate a use of a definition as a function call or, if that is impossible, by inlining it."""
     tables = scope.made
     definition = tables.instance.protocol.definition(expression.definition)
@@ -479,7 +443,7 @@ def _translate_application(expression: Apply, scope: Scope) -> ValueCode:
     return Code(f"{declare_definition(definition, tables)}({', '.join([*process, *given])})")
 
 
-def declare_definition(definition: Definition, tables: Tables) -> str:
+def declare_definition(definition: ir.Definition, tables: Tables) -> str:
     """Return the name of a definition's function, and generate the function on first use."""
     key = ("definition", definition.name)
     if key not in tables.functions:

@@ -8,19 +8,8 @@ from oneleader.codegen.instance import Names
 from oneleader.codegen.murphi.names import Tables, process_constants, translate_type
 from oneleader.codegen.murphi.text import Code, compare
 from oneleader.codegen.murphi.values import MapCode, OptionCode, ValueCode, build_set, select_value
+from oneleader.spec import types
 from oneleader.spec.protocol import Message
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
 
 Lines = list[str]
 
@@ -47,18 +36,18 @@ def interval_of(message: Message, position: int, tables: Tables) -> tuple[int, i
     return tables.ranges.arriving.get((message.name, position), (0, 0))
 
 
-def list_index_types(of: Type, interval: tuple[int, int], message: Message, tables: Tables) -> list[str]:
+def list_index_types(of: types.Type, interval: tuple[int, int], message: Message, tables: Tables) -> list[str]:
     """Return the array index types that encode a value of the type."""
     match of:
-        case BoolType() | EnumType() | NatType() | IntType() | ProcessType():
+        case types.BoolType() | types.EnumType() | types.NatType() | types.IntType() | types.ProcessType():
             return [translate_type(of, interval, tables)]
-        case OptionType(inner):
+        case types.OptionType(inner):
             return ["boolean", *list_index_types(inner, interval, message, tables)]
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             return ["boolean"] * len(constants_of(kind, message, tables))
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             return list_index_types(inner, interval, message, tables) * len(constants_of(kind, message, tables))
-        case NumberType():
+        case types.NumberType():
             raise TypeError(f"no type of an argument: {of}")
         case _:
             assert_never(of)
@@ -74,19 +63,19 @@ def constants_of(kind: str, message: Message, tables: Tables) -> list[str]:
 
 
 def declare_any_value(
-    of: Type, interval: tuple[int, int], wanted: str, message: Message, tables: Tables, names: Names
+    of: types.Type, interval: tuple[int, int], wanted: str, message: Message, tables: Tables, names: Names
 ) -> tuple[Lines, ValueCode]:
     """Declare variables that range over all values of a type, in index order, and return them with their value."""
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             some = names.allocate(f"{wanted}_given")
             declared, content = declare_any_value(inner, interval, wanted, message, tables, names)
             assert isinstance(content, Code)
             return [f"{some}: boolean", *declared], OptionCode(Code(some), content)
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             flags = [(c, names.allocate(f"{wanted}_has_{c}")) for c in constants_of(kind, message, tables)]
             return [f"{name}: boolean" for _, name in flags], build_set([(c, Code(name)) for c, name in flags])
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             constants = constants_of(kind, message, tables)
             parts = [declare_any_value(inner, interval, f"{wanted}_{c}", message, tables, names) for c in constants]
 
@@ -97,7 +86,14 @@ def declare_any_value(
                 return result
 
             return [line for part in parts for line in part[0]], MapCode(entry)
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+        ):
             name = names.allocate(wanted)
             return [f"{name}: {translate_type(of, interval, tables)}"], Code(name)
         case _:

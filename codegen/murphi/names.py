@@ -13,22 +13,10 @@ from oneleader.codegen.instance import (
     list_enumerations,
 )
 from oneleader.codegen.ranges import Ranges, infer_ranges
+from oneleader.spec import types
 from oneleader.spec.environment import may_be_down
 from oneleader.spec.instance import Instance
 from oneleader.spec.source import Span
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 KEYWORDS = """
     alias array assert assume begin boolean by case clear const cover do else elsif end endalias endexists
@@ -130,24 +118,24 @@ def _pluralize(name: str) -> str:
 # Types ---------------------------------------------------------------------------------------------------------------
 
 
-def translate_type(of: Type, interval: tuple[int, int] | None, tables: Tables) -> str:
+def translate_type(of: types.Type, interval: tuple[int, int] | None, tables: Tables) -> str:
     """Return the Murphi type that stores a value. Numbers lie in `interval`, or in the global range if it is None."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return "boolean"
-        case EnumType():
+        case types.EnumType():
             return tables.enum_types[of.values]
-        case NatType() | IntType() | NumberType():
+        case types.NatType() | types.IntType() | types.NumberType():
             return "number" if interval is None else f"{interval[0]}..{interval[1]}"
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return tables.kinds[kind].type
-        case OptionType(inner):
+        case types.OptionType(inner):
             return translate_type(inner, interval, tables)
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             return _declare_array_type(
                 f"{tables.kinds[kind].type}_set", f"array [{tables.kinds[kind].type}] of boolean", tables
             )
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             entry = translate_type(inner, interval, tables)
             plain = entry.replace("..", "_to_").replace("-", "minus_")
             wanted = f"{tables.kinds[kind].type}_to_{plain}"
@@ -166,7 +154,7 @@ def _declare_array_type(wanted: str, text: str, tables: Tables) -> str:
     return tables.complex_types[text]
 
 
-def format_constant(value: Value, tables: Tables) -> str:
+def format_constant(value: types.Value, tables: Tables) -> str:
     """Return the Murphi literal for a Boolean, a number or an enumeration value."""
     if isinstance(value, bool):
         return "true" if value else "false"

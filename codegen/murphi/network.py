@@ -32,20 +32,8 @@ from oneleader.codegen.murphi.statements import (
 )
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare
 from oneleader.codegen.murphi.values import MapCode, OptionCode, SetCode, ValueCode, read_variable
+from oneleader.spec import types
 from oneleader.spec.protocol import Message, Protocol
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    find_numeric_type,
-)
 
 Lines = list[str]
 
@@ -73,7 +61,7 @@ def list_links(protocol: Protocol) -> tuple[tuple[str, str], ...]:
     return tuple(dict.fromkeys((m.sender, m.receiver) for m in protocol.messages))
 
 
-Entries = list[tuple[Type, ValueCode, tuple[int, int]]]
+Entries = list[tuple[types.Type, ValueCode, tuple[int, int]]]
 """Values that index an array, each with its type and numeric range."""
 
 
@@ -84,7 +72,7 @@ def _apply_at_index(entries: Entries, prefix: str, then: Callable[[str], Lines],
     (of, argument_value, interval), *rest = entries
     made = body.made
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             option = OptionCode(TRUE, argument_value) if isinstance(argument_value, Code) else argument_value
             assert isinstance(option, OptionCode)
             some: Lines = []
@@ -100,17 +88,24 @@ def _apply_at_index(entries: Entries, prefix: str, then: Callable[[str], Lines],
             if option.some == FALSE:
                 return none
             return [f"if {option.some.text} then", *indent_lines(some), "else", *indent_lines(none), "end;"]
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             assert isinstance(argument_value, SetCode)
             inside = "".join(f"[{argument_value.contains(Code(c)).text}]" for c in constants_of(kind, message, made))
             return _apply_at_index(rest, prefix + inside, then, message, body)
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             assert isinstance(argument_value, MapCode)
             each: Entries = [
                 (inner, argument_value.entry(Code(c)), interval) for c in constants_of(kind, message, made)
             ]
             return _apply_at_index([*each, *rest], prefix, then, message, body)
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+        ):
             assert isinstance(argument_value, Code)
             return _apply_at_index(rest, f"{prefix}[{argument_value.text}]", then, message, body)
         case _:
@@ -238,7 +233,7 @@ def emit_send_procedure(message: Message, tables: Tables) -> str:
             reason = f"{message.name}: {declared} is out of its range"
             lines += emit_range_check(argument_value, of, sent, reason, message.span)
             cap = instance.caps.arguments.get((message.name, position))
-            if cap is not None and isinstance(find_numeric_type(of), NatType):
+            if cap is not None and isinstance(types.find_numeric_type(of), types.NatType):
                 if sent[1] > cap:
                     beyond.append(_exceeds(argument_value, cap))
                 if sent[1] > held[1]:
@@ -326,7 +321,7 @@ def build_arrival(message: Message, body: Body, sender: str, keep: bool, wanted:
     arguments: list[ValueCode] = []
     prelude: Lines = []
     for (name, _), (of, content, _) in zip(message.parameters, entries, strict=True):
-        if isinstance(of, SetType | MapType):
+        if isinstance(of, types.SetType | types.MapType):
             copy = body.declare(name, of)
             prelude += store(copy, of, content, body)
             content = read_variable(copy, of)

@@ -31,45 +31,11 @@ from oneleader.codegen.murphi.statements import (
 )
 from oneleader.codegen.murphi.text import TRUE, Code, all_of
 from oneleader.codegen.murphi.values import MapCode, ValueCode
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.environment import ProcessStep, StateLoss, find_state_losses, may_be_split
 from oneleader.spec.instance import Instance
 from oneleader.spec.lint import reads_of_step
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Constant,
-    Fault,
-    For,
-    Handler,
-    If,
-    Let,
-    Pass,
-    ProcessKind,
-    PropertyKind,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Variable,
-    Wait,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    find_numeric_type,
-)
 
 Lines = list[str]
 
@@ -86,7 +52,7 @@ class Module:
     state: dict[str, str]
     copies: dict[str, str] = field(default_factory=dict)
     apart: dict[tuple[str, str], str] = field(default_factory=dict)
-    counters: dict[Fault, str] = field(default_factory=dict)
+    counters: dict[ir.Fault, str] = field(default_factory=dict)
     judged: str = ""
     judging: tuple[str, ...] = ()
     """The variables whose previous values are needed to check step properties."""
@@ -149,7 +115,7 @@ def declare_state(module: Module) -> None:
         of = tables.names.allocate(f"{fault.kind.value} counter")
         tables.declared_types[of] = f"0..{fault.up_to}"
         module.state[name] = of
-    steps = select_properties(protocol, PropertyKind.STEP)
+    steps = select_properties(protocol, ir.PropertyKind.STEP)
     read = {kind for prop in steps for kind, _ in reads_of_step(protocol, prop)}
     restarting_faults = [
         fault for fault, step in instance.steps_of_faults if isinstance(step, ProcessStep) and step.starts
@@ -163,9 +129,9 @@ def declare_state(module: Module) -> None:
         module.remembered = tables.names.allocate("remember_leader")
 
 
-def _format_comment(variable: Variable) -> str:
+def _format_comment(variable: ir.Variable) -> str:
     remarks = ["durable"] if variable.durable else []
-    remarks += ["undefined means none"] if isinstance(variable.type, OptionType) else []
+    remarks += ["undefined means none"] if isinstance(variable.type, types.OptionType) else []
     return f"  -- {'; '.join(remarks)}" if remarks else ""
 
 
@@ -181,15 +147,15 @@ def declare_calls(module: Module) -> None:
             tables.procedures[f"{operation} {kind.name}"] = tables.names.allocate(f"{operation}_{kind.name}")
 
 
-def emit_initial_value(variable: Variable, where: str, body: Body) -> Lines:
+def emit_initial_value(variable: ir.Variable, where: str, body: Body) -> Lines:
     tables = body.made
-    inner = variable.type.value if isinstance(variable.type, MapType) else variable.type
-    if isinstance(inner, ProcessType):
+    inner = variable.type.value if isinstance(variable.type, types.MapType) else variable.type
+    if isinstance(inner, types.ProcessType):
         construct = f"the initial value of `{variable.name}`"
         if inner.kind in tables.symmetric:
             raise tables.refuse(construct, "Murphi cannot refer to an individual element of a scalarset", variable.span)
-    initial: ValueCode = translate_value(Constant(variable.initial, inner), body.scope)
-    if isinstance(variable.type, MapType):
+    initial: ValueCode = translate_value(ir.Constant(variable.initial, inner), body.scope)
+    if isinstance(variable.type, types.MapType):
         return store(where, variable.type, MapCode(lambda key: initial), body)
     return store(where, variable.type, initial, body)
 
@@ -228,30 +194,30 @@ def _sort_procedures(module: Module) -> list[str]:
     protocol = module.instance.protocol
     ordered: dict[str, None] = {}
 
-    def visit(block: tuple[Statement, ...]) -> None:
+    def visit(block: tuple[ir.Statement, ...]) -> None:
         for statement in block:
             match statement:
-                case If():
+                case ir.If():
                     for arm in statement.arms:
                         visit(arm.body)
-                case For():
+                case ir.For():
                     visit(statement.body)
-                case Call(name):
+                case ir.Call(name):
                     if name not in ordered:
                         visit(protocol.procedure(name).body)
                         ordered[name] = None
                 case (
-                    Assign()
-                    | Send()
-                    | Broadcast()
-                    | Reset()
-                    | Stop()
-                    | Let()
-                    | Pass()
-                    | Assert()
-                    | Unreachable()
-                    | Wait()
-                    | Choose()
+                    ir.Assign()
+                    | ir.Send()
+                    | ir.Broadcast()
+                    | ir.Reset()
+                    | ir.Stop()
+                    | ir.Let()
+                    | ir.Pass()
+                    | ir.Assert()
+                    | ir.Unreachable()
+                    | ir.Wait()
+                    | ir.Choose()
                 ):
                     pass
                 case _:
@@ -263,7 +229,7 @@ def _sort_procedures(module: Module) -> list[str]:
     return list(ordered)
 
 
-def _render_bound_check(module: Module, kind: ProcessKind) -> str:
+def _render_bound_check(module: Module, kind: ir.ProcessKind) -> str:
     """Return the procedure that sets `beyond` if a process or link exceeds a bound, or "" if none can."""
     tables, instance = module.made, module.instance
     kind_names = tables.kinds[kind.name]
@@ -272,7 +238,7 @@ def _render_bound_check(module: Module, kind: ProcessKind) -> str:
     for variable in kind.variables:
         cap = instance.caps.variables.get((kind.name, variable.name))
         _, high = tables.ranges.stored.get((kind.name, variable.name), (0, 0))
-        if cap is not None and isinstance(find_numeric_type(variable.type), NatType) and high > cap:
+        if cap is not None and isinstance(types.find_numeric_type(variable.type), types.NatType) and high > cap:
             held = f"{kind_names.states}[self].{kind_names.fields[variable.name]}"
             lines += [f"if {_exceeds_cap(held, variable.type, cap, body)} then", "  beyond := true;", "end;"]
     if not instance.network.is_growing_set and compute_link_capacity(instance) > instance.channel:
@@ -288,21 +254,29 @@ def _render_bound_check(module: Module, kind: ProcessKind) -> str:
     return format_body(f"procedure {name}(self: {kind_names.type});", body, lines)
 
 
-def _exceeds_cap(held: str, of: Type, cap: int, body: Body) -> str:
+def _exceeds_cap(held: str, of: types.Type, cap: int, body: Body) -> str:
     match of:
-        case OptionType():
+        case types.OptionType():
             return f"!isundefined({held}) & {held} > {cap}"
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             key = body.names.allocate(kind[:1])
             entry = _exceeds_cap(f"{held}[{key}]", inner, cap, body)
             return f"exists {key}: {body.made.kinds[kind].type} do {entry} end"
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+            | types.SetType()
+        ):
             return f"{held} > {cap}"
         case _:
             assert_never(of)
 
 
-def _render_start(module: Module, kind: ProcessKind) -> str:
+def _render_start(module: Module, kind: ir.ProcessKind) -> str:
     tables = module.made
     handlers = find_start_handlers(module.instance.protocol, kind.name)
     if not handlers:
@@ -316,7 +290,7 @@ def _render_start(module: Module, kind: ProcessKind) -> str:
     )
 
 
-def _render_resets(module: Module, kind: ProcessKind) -> list[str]:
+def _render_resets(module: Module, kind: ir.ProcessKind) -> list[str]:
     """Return the procedures that reset a process's variables on a crash and on disk loss."""
     tables, instance = module.made, module.instance
     kind_names = tables.kinds[kind.name]
@@ -371,7 +345,7 @@ def call_of(module: Module, what: str, kind: str, who: str = "self") -> Lines:
 
 
 def emit_dispatch(
-    module: Module, handlers: tuple[Handler, ...], body: Body, locals_of: list[dict[int, ValueCode]]
+    module: Module, handlers: tuple[ir.Handler, ...], body: Body, locals_of: list[dict[int, ValueCode]]
 ) -> Lines:
     """Return the lines that run the first handler whose guard holds."""
     lines: Lines = []
@@ -390,7 +364,7 @@ def emit_dispatch(
 # Bounds --------------------------------------------------------------------------------------------------------------
 
 
-def emit_bounds_check(module: Module, handler: Handler) -> Lines:
+def emit_bounds_check(module: Module, handler: ir.Handler) -> Lines:
     """Return the call that checks the bounds at the end of a handler, or no lines if it cannot exceed them."""
     assigned, _ = _collect_effects(module, handler.body)
     ranges, caps = module.made.ranges, module.instance.caps.variables
@@ -407,30 +381,32 @@ def emit_bounds_check(module: Module, handler: Handler) -> Lines:
     return call_of(module, "judge", handler.kind) if starts_beyond or grown or links_judged else []
 
 
-def may_pass(module: Module, handler: Handler) -> bool:
+def may_pass(module: Module, handler: ir.Handler) -> bool:
     """Return whether running a handler can exceed a bound."""
     _, sent = _collect_effects(module, handler.body)
     return bool(emit_bounds_check(module, handler)) or any(module.passing[message] for message in sent)
 
 
-def _collect_effects(module: Module, block: tuple[Statement, ...]) -> tuple[set[str], set[str]]:
+def _collect_effects(module: Module, block: tuple[ir.Statement, ...]) -> tuple[set[str], set[str]]:
     """Return the variables that the statements may assign, and the messages that they may send."""
     assigned: set[str] = set()
     sent: set[str] = set()
     for statement in block:
-        inner: list[tuple[Statement, ...]] = []
+        inner: list[tuple[ir.Statement, ...]] = []
         match statement:
-            case Assign(variable):
+            case ir.Assign(variable):
                 assigned.add(variable)
-            case Send(message) | Broadcast(message):
+            case ir.Send(message) | ir.Broadcast(message):
                 sent.add(message)
-            case If(arms):
+            case ir.If(arms):
                 inner = [arm.body for arm in arms]
-            case For():
+            case ir.For():
                 inner = [statement.body]
-            case Call(name):
+            case ir.Call(name):
                 inner = [module.instance.protocol.procedure(name).body]
-            case Reset() | Stop() | Let() | Pass() | Assert() | Unreachable() | Wait() | Choose():
+            case (
+                ir.Reset() | ir.Stop() | ir.Let() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose()
+            ):
                 pass
             case _:
                 assert_never(statement)

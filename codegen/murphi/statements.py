@@ -12,45 +12,9 @@ from oneleader.codegen.murphi.names import Tables, translate_type
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code
 from oneleader.codegen.murphi.values import MapCode, OptionCode, SetCode, ValueCode, read_variable
 from oneleader.codegen.ranges import exceeds_type
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Entry,
-    Expression,
-    For,
-    If,
-    Let,
-    Local,
-    Pass,
-    Read,
-    Reset,
-    Self,
-    Send,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.source import Span
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    find_numeric_type,
-)
 
 
 @dataclass
@@ -67,7 +31,7 @@ class Body:
     def scope(self) -> Scope:
         return Scope(self.made, Code("self"), self.locals, self.names)
 
-    def declare(self, wanted: str, of: Type) -> str:
+    def declare(self, wanted: str, of: types.Type) -> str:
         """Declare a local variable of a spec type, and return its name."""
         name = self.names.allocate(wanted)
         self.declarations.append(f"{name}: {translate_type(of, None, self.made)};")
@@ -89,7 +53,7 @@ def emit_error(reason: str, span: Span) -> str:
     return f'error "{reason}{where}";'
 
 
-def translate_block(these: tuple[Statement, ...], body: Body) -> list[str]:
+def translate_block(these: tuple[ir.Statement, ...], body: Body) -> list[str]:
     """Translate a block of statements to lines."""
     lines: list[str] = []
     for statement in these:
@@ -97,10 +61,10 @@ def translate_block(these: tuple[Statement, ...], body: Body) -> list[str]:
     return lines
 
 
-def _translate_statement(statement: Statement, body: Body) -> list[str]:
+def _translate_statement(statement: ir.Statement, body: Body) -> list[str]:
     tables, scope = body.made, body.scope
     match statement:
-        case If():
+        case ir.If():
             lines: list[str] = []
             for position, arm in enumerate(statement.arms):
                 if arm.condition is None:
@@ -110,37 +74,37 @@ def _translate_statement(statement: Statement, body: Body) -> list[str]:
                     lines.append(f"{keyword} {translate_scalar(arm.condition, scope).text} then")
                 lines += indent_lines(translate_block(arm.body, body))
             return [*lines, "end;"]
-        case Assign():
+        case ir.Assign():
             return _assign(statement, body)
-        case Send():
+        case ir.Send():
             return _send(statement, body)
-        case Broadcast():
+        case ir.Broadcast():
             return _broadcast(statement, body)
-        case Reset(timer):
+        case ir.Reset(timer):
             return [f"{tables.kinds[body.kind].states}[self].{tables.kinds[body.kind].armed[timer]} := true;"]
-        case Stop(timer):
+        case ir.Stop(timer):
             return [f"{tables.kinds[body.kind].states}[self].{tables.kinds[body.kind].armed[timer]} := false;"]
-        case Let():
+        case ir.Let():
             of = statement.local.type
             place = body.declare(statement.local.name, of)
             lines = store(place, of, translate_value(statement.value, scope), body)
             body.locals[statement.local.identity] = read_variable(place, of)
             return lines
-        case For():
+        case ir.For():
             return _translate_for(statement, body)
-        case Call():
+        case ir.Call():
             return _call(statement, body)
-        case Pass():
+        case ir.Pass():
             return []
-        case Assert():
+        case ir.Assert():
             condition = translate_scalar(statement.condition, scope)
             if condition == TRUE:
                 return []
             lines = [f"if !{condition.as_operand()} then", f"  {emit_error('the assertion is false', statement.span)}"]
             return [*lines, "end;"]
-        case Unreachable():
+        case ir.Unreachable():
             return [emit_error("unreachable code was reached", statement.span)]
-        case Wait() | Choose():
+        case ir.Wait() | ir.Choose():
             raise TypeError(f"{type(statement).__name__} has been refused")
         case _:
             assert_never(statement)
@@ -149,10 +113,10 @@ def _translate_statement(statement: Statement, body: Body) -> list[str]:
 # Storing -------------------------------------------------------------------------------------------------------------
 
 
-def store(place: str, of: Type, what: ValueCode, body: Body) -> list[str]:
+def store(place: str, of: types.Type, what: ValueCode, body: Body) -> list[str]:
     """Return the lines that store a value. Each entry may depend on the same entry of `place`, but on no other."""
     match of:
-        case OptionType():
+        case types.OptionType():
             option = OptionCode(TRUE, what) if isinstance(what, Code) else what
             assert isinstance(option, OptionCode)
             if option.some == TRUE:
@@ -161,7 +125,7 @@ def store(place: str, of: Type, what: ValueCode, body: Body) -> list[str]:
                 return [f"undefine {place};"]
             some = [f"if {option.some.text} then", f"  {place} := {option.value.text};"]
             return [*some, "else", f"  undefine {place};", "end;"]
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             assert isinstance(what, SetCode)
             if what.place is not None:
                 return [f"{place} := {what.place};"]
@@ -169,12 +133,19 @@ def store(place: str, of: Type, what: ValueCode, body: Body) -> list[str]:
             contains = what.contains(Code(name))
             loop = f"for {name}: {body.made.kinds[kind].type} do"
             return [loop, f"  {place}[{name}] := {contains.text};", "end;"]
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             assert isinstance(what, MapCode)
             name = body.names.allocate(kind[:1])
             entry = store(f"{place}[{name}]", inner, what.entry(Code(name)), body)
             return [f"for {name}: {body.made.kinds[kind].type} do", *indent_lines(entry), "end;"]
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+        ):
             assert isinstance(what, Code)
             return [f"{place} := {what.text};"]
         case _:
@@ -182,10 +153,10 @@ def store(place: str, of: Type, what: ValueCode, body: Body) -> list[str]:
 
 
 def emit_range_check(
-    given: Code | OptionCode, of: Type, interval: tuple[int, int], reason: str, span: Span
+    given: Code | OptionCode, of: types.Type, interval: tuple[int, int], reason: str, span: Span
 ) -> list[str]:
     """Return the lines that report an error if a number is outside its type, unless `interval` rules that out."""
-    inner = find_numeric_type(of)
+    inner = types.find_numeric_type(of)
     if not exceeds_type(interval, inner):
         return []
     option = OptionCode(TRUE, given) if isinstance(given, Code) else given
@@ -193,25 +164,27 @@ def emit_range_check(
         return []
     number = option.value.as_operand()
     violation = f"{number} < 0"
-    if isinstance(inner, IntType):
+    if isinstance(inner, types.IntType):
         violation = f"{number} < {inner.low} | {number} > {inner.high}"
     if option.some != TRUE:
         violation = f"{option.some.as_operand()} & ({violation})"
     return [f"if {violation} then", f"  {emit_error(reason, span)}", "end;"]
 
 
-def _assign(statement: Assign, body: Body) -> list[str]:
+def _assign(statement: ir.Assign, body: Body) -> list[str]:
     tables = body.made
     protocol = tables.instance.protocol
     declared = protocol.kind(body.kind).variable(statement.variable).type
-    stored: Type = declared
-    if isinstance(declared, MapType) and not (statement.key is None and isinstance(statement.value.type, MapType)):
+    stored: types.Type = declared
+    if isinstance(declared, types.MapType) and not (
+        statement.key is None and isinstance(statement.value.type, types.MapType)
+    ):
         stored = declared.value
     place = f"{tables.kinds[body.kind].states}[self].{tables.kinds[body.kind].fields[statement.variable]}"
     lines: list[str] = []
     if statement.key is not None:
         place = f"{place}[{_translate_key(statement, stored, lines, body)}]"
-    if isinstance(stored, SetType) and (statement.key is not None or not isinstance(declared, MapType)):
+    if isinstance(stored, types.SetType) and (statement.key is not None or not isinstance(declared, types.MapType)):
         return lines + _assign_set(statement, stored, place, body)
     written = inline_definitions(statement.value, protocol)
     new_value = translate_value(statement.value, body.scope)
@@ -225,36 +198,36 @@ def _assign(statement: Assign, body: Body) -> list[str]:
             copy = body.declare(f"new_{statement.variable}", stored)
             lines += store(copy, stored, new_value, body)
             new_value = read_variable(copy, stored)
-        assert isinstance(declared, MapType)
+        assert isinstance(declared, types.MapType)
         name = body.names.allocate(declared.key.kind[:1])
         entry = store(f"{place}[{name}]", stored, new_value, body)
         return [*lines, f"for {name}: {tables.kinds[declared.key.kind].type} do", *indent_lines(entry), "end;"]
     return lines + store(place, stored, new_value, body)
 
 
-def _translate_key(statement: Assign, stored: Type, lines: list[str], body: Body) -> str:
+def _translate_key(statement: ir.Assign, stored: types.Type, lines: list[str], body: Body) -> str:
     """Translate the key of a map. It is copied first if storing a set under it could change it."""
     assert statement.key is not None
     key = translate_scalar(statement.key, body.scope)
-    if isinstance(stored, SetType) and mentions(
+    if isinstance(stored, types.SetType) and mentions(
         inline_definitions(statement.key, body.made.instance.protocol), statement.variable
     ):
-        copy = body.declare("key", ProcessType(kind_of(statement.key.type)))
+        copy = body.declare("key", types.ProcessType(kind_of(statement.key.type)))
         lines.append(f"{copy} := {key.text};")
         return copy
     return key.text
 
 
-def _assign_set(statement: Assign, of: SetType, place: str, body: Body) -> list[str]:
+def _assign_set(statement: ir.Assign, of: types.SetType, place: str, body: Body) -> list[str]:
     protocol = body.made.instance.protocol
-    own: Expression = Read(Self(ProcessType(body.kind)), statement.variable, of)
+    own: ir.Expression = ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, of)
     if statement.key is not None:
         held = protocol.kind(body.kind).variable(statement.variable).type
-        own = Entry(Read(Self(ProcessType(body.kind)), statement.variable, held), statement.key, of)
+        own = ir.Entry(ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, held), statement.key, of)
     match statement.value:
-        case SetOperation(operator=operator, left=left, right=SetOf(elements=(element,))) if left == own:
-            if operator is not SetOperator.INTERSECTION:
-                held_now = "true" if operator is SetOperator.UNION else "false"
+        case ir.SetOperation(operator=operator, left=left, right=ir.SetOf(elements=(element,))) if left == own:
+            if operator is not ir.SetOperator.INTERSECTION:
+                held_now = "true" if operator is ir.SetOperator.UNION else "false"
                 return [f"{place}[{translate_scalar(element, body.scope).text}] := {held_now};"]
         case _:
             pass
@@ -267,11 +240,11 @@ def _assign_set(statement: Assign, of: SetType, place: str, body: Body) -> list[
     return store(place, of, new_value, body)
 
 
-def _is_pointwise(tree: Expression, variable: str, own: Expression) -> bool:
+def _is_pointwise(tree: ir.Expression, variable: str, own: ir.Expression) -> bool:
     """Return whether each element's membership in the new set reads only that element's membership in the old set."""
     if tree == own:
         return True
-    if isinstance(tree, SetOperation):
+    if isinstance(tree, ir.SetOperation):
         return _is_pointwise(tree.left, variable, own) and _is_pointwise(tree.right, variable, own)
     return not mentions(tree, variable)
 
@@ -279,13 +252,13 @@ def _is_pointwise(tree: Expression, variable: str, own: Expression) -> bool:
 # Loops and calls -----------------------------------------------------------------------------------------------------
 
 
-def _translate_for(statement: For, body: Body) -> list[str]:
+def _translate_for(statement: ir.For, body: Body) -> list[str]:
     tables = body.made
     kind = kind_of(statement.domain.type)
     domain = translate_set(statement.domain, body.scope)
     lines: list[str] = []
     written = inline_definitions(statement.domain, tables.instance.protocol)
-    if any(isinstance(part, Read) for part in walk(written)) and _may_assign(statement.body, written):
+    if any(isinstance(part, ir.Read) for part in walk(written)) and _may_assign(statement.body, written):
         # The loop iterates over the value that the set had when the loop started.
         copy = body.declare("domain", statement.domain.type)
         lines += store(copy, statement.domain.type, domain, body)
@@ -299,29 +272,38 @@ def _translate_for(statement: For, body: Body) -> list[str]:
     return [*lines, f"for {name}: {tables.kinds[kind].type} do", *indent_lines(inner), "end;"]
 
 
-def read_set(place: str, of: Type) -> SetCode:
+def read_set(place: str, of: types.Type) -> SetCode:
     """Return the set that a Murphi variable holds."""
     stored_set = read_variable(place, of)
     assert isinstance(stored_set, SetCode)
     return stored_set
 
 
-def _may_assign(block: tuple[Statement, ...], read: Expression) -> bool:
+def _may_assign(block: tuple[ir.Statement, ...], read: ir.Expression) -> bool:
     for statement in block:
         match statement:
-            case Assign():
+            case ir.Assign():
                 if mentions(read, statement.variable):
                     return True
-            case If():
+            case ir.If():
                 if any(_may_assign(arm.body, read) for arm in statement.arms):
                     return True
-            case For():
+            case ir.For():
                 if _may_assign(statement.body, read):
                     return True
-            case Call():
+            case ir.Call():
                 return True
             case (
-                Send() | Broadcast() | Reset() | Stop() | Let() | Pass() | Assert() | Unreachable() | Wait() | Choose()
+                ir.Send()
+                | ir.Broadcast()
+                | ir.Reset()
+                | ir.Stop()
+                | ir.Let()
+                | ir.Pass()
+                | ir.Assert()
+                | ir.Unreachable()
+                | ir.Wait()
+                | ir.Choose()
             ):
                 pass
             case _:
@@ -329,7 +311,7 @@ def _may_assign(block: tuple[Statement, ...], read: Expression) -> bool:
     return False
 
 
-def _call(statement: Call, body: Body) -> list[str]:
+def _call(statement: ir.Call, body: Body) -> list[str]:
     tables = body.made
     procedure = tables.instance.protocol.procedure(statement.procedure)
     lines: list[str] = []
@@ -344,7 +326,7 @@ def _call(statement: Call, body: Body) -> list[str]:
     return [*lines, f"{tables.procedures[procedure.name]}({', '.join(arguments)});"]
 
 
-def translate_argument(of: Type, given: ValueCode, wanted: str, lines: list[str], body: Body) -> str:
+def translate_argument(of: types.Type, given: ValueCode, wanted: str, lines: list[str], body: Body) -> str:
     """Translate an argument of a procedure call, and append any setup to `lines`.
 
     A non-scalar is first copied to a variable, because a procedure must not see its argument change, and because Murphi
@@ -358,7 +340,7 @@ def translate_argument(of: Type, given: ValueCode, wanted: str, lines: list[str]
     return copy
 
 
-def declare_parameters(parameters: list[tuple[str, Type]], body: Body) -> list[str]:
+def declare_parameters(parameters: list[tuple[str, types.Type]], body: Body) -> list[str]:
     """Return the Murphi declarations of parameters. Non-scalars are passed by reference."""
     return [
         f"{'' if is_scalar(of) else 'var '}{name}: {translate_type(of, None, body.made)}" for name, of in parameters
@@ -366,7 +348,7 @@ def declare_parameters(parameters: list[tuple[str, Type]], body: Body) -> list[s
 
 
 def translate_procedure(
-    name: str, kind: str, parameters: tuple[Local, ...], these: tuple[Statement, ...], tables: Tables
+    name: str, kind: str, parameters: tuple[ir.Local, ...], these: tuple[ir.Statement, ...], tables: Tables
 ) -> str:
     """Translate a procedure of the spec."""
     body = Body(tables, kind, tables.names.open_scope())
@@ -382,7 +364,7 @@ def translate_procedure(
 # Sending -------------------------------------------------------------------------------------------------------------
 
 
-def _send(statement: Send, body: Body) -> list[str]:
+def _send(statement: ir.Send, body: Body) -> list[str]:
     receiver = translate_value(statement.receiver, body.scope)
     option = OptionCode(TRUE, receiver) if isinstance(receiver, Code) else receiver
     assert isinstance(option, OptionCode)
@@ -396,7 +378,7 @@ def _send(statement: Send, body: Body) -> list[str]:
     return [*lines, f"if {option.some.text} then", f"  {call}", "end;"]
 
 
-def _broadcast(statement: Broadcast, body: Body) -> list[str]:
+def _broadcast(statement: ir.Broadcast, body: Body) -> list[str]:
     tables = body.made
     receiver = tables.instance.protocol.message(statement.message).receiver
     to_own_kind = receiver == body.kind
@@ -414,7 +396,7 @@ def _broadcast(statement: Broadcast, body: Body) -> list[str]:
 
 
 def _translate_message_arguments(
-    message: str, given: tuple[Expression, ...], lines: list[str], body: Body
+    message: str, given: tuple[ir.Expression, ...], lines: list[str], body: Body
 ) -> list[str]:
     declared = body.made.instance.protocol.message(message)
     return [

@@ -11,18 +11,7 @@ from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare, conditional, negate
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
+from oneleader.spec import types
 
 
 @dataclass(frozen=True)
@@ -51,16 +40,23 @@ class MapCode:
 ValueCode = Code | OptionCode | SetCode | MapCode
 
 
-def read_variable(place: str, of: Type) -> ValueCode:
+def read_variable(place: str, of: types.Type) -> ValueCode:
     """Return the value of a Murphi variable that stores the spec type `of`."""
     match of:
-        case OptionType():
+        case types.OptionType():
             return OptionCode(Code(f"!isundefined({place})"), Code(place), place)
-        case SetType():
+        case types.SetType():
             return SetCode(lambda x: Code(f"{place}[{x.text}]"), place)
-        case MapType(_, inner):
+        case types.MapType(_, inner):
             return MapCode(lambda x: read_variable(f"{place}[{x.text}]", inner), place)
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+        ):
             return Code(place)
         case _:
             assert_never(of)

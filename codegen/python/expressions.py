@@ -7,42 +7,13 @@ from dataclasses import replace
 
 from oneleader.codegen.python.names import allocate_name, attribute_name
 from oneleader.codegen.python.values import format_literal
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsUp,
-    Local,
-    Logical,
-    Member,
-    Neighbour,
-    Not,
-    Notation,
-    OneOf,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    Size,
-    Subset,
-)
 from oneleader.spec.show import show
 
 # Python's precedence levels, lowest first. An operand is parenthesized if its level is below that of its context.
 CONDITIONAL, OR, AND, NOT, COMPARED, UNION, INTERSECTION, SUM, PRODUCT, NEGATIVE, POSTFIX = range(11)
-COMPARISONS = {Comparison.EQUAL: "==", Comparison.DIFFERENT: "!="}
+COMPARISONS = {ir.Comparison.EQUAL: "==", ir.Comparison.DIFFERENT: "!="}
 SETS = {"+": ("|", UNION), "-": ("-", SUM), "&": ("&", INTERSECTION)}
 
 
@@ -59,7 +30,7 @@ class Names:
     taken: frozenset[str]
     now: str = "now"
 
-    def bind(self, local: Local) -> tuple[str, Names]:
+    def bind(self, local: ir.Local) -> tuple[str, Names]:
         """Choose a name for a local, and return it with the extended scope."""
         name = allocate_name(local.name, {*self.taken, *self.locals.values()})
         return name, replace(self, locals={**self.locals, local.identity: name})
@@ -69,7 +40,7 @@ class UnsupportedConstructError(Exception):
     """The spec uses a construct that code generation does not support."""
 
 
-def translate_expression(expression: Expression, names: Names, place: int = CONDITIONAL) -> str:
+def translate_expression(expression: ir.Expression, names: Names, place: int = CONDITIONAL) -> str:
     """Translate an expression, in parentheses if its precedence is lower than `place`."""
     text, level = _translate(expression, names)
     return f"({text})" if level < place else text
@@ -78,61 +49,61 @@ def translate_expression(expression: Expression, names: Names, place: int = COND
 OPPOSITE = {"==": "!=", "!=": "==", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
-def translate_negation(expression: Expression, names: Names) -> str:
+def translate_negation(expression: ir.Expression, names: Names) -> str:
     """Translate the negation of a condition."""
     match expression:
-        case Not(operand):
+        case ir.Not(operand):
             return translate_expression(operand, names)
-        case Compare(comparison, left, right, span):
-            return translate_expression(Compare(Comparison(OPPOSITE[comparison.value]), left, right, span), names)
+        case ir.Compare(comparison, left, right, span):
+            return translate_expression(ir.Compare(ir.Comparison(OPPOSITE[comparison.value]), left, right, span), names)
         case _:
             return f"not {translate_expression(expression, names, NOT)}"
 
 
-def _translate(expression: Expression, names: Names) -> tuple[str, int]:
-    def translate(part: Expression, place: int = CONDITIONAL) -> str:
+def _translate(expression: ir.Expression, names: Names) -> tuple[str, int]:
+    def translate(part: ir.Expression, place: int = CONDITIONAL) -> str:
         return translate_expression(part, names, place)
 
     match expression:
-        case Constant(value):
+        case ir.Constant(value):
             return format_literal(value), NEGATIVE if isinstance(value, int) and value < 0 else POSTFIX
-        case Local():
+        case ir.Local():
             return names.locals[expression.identity], POSTFIX
-        case Self():
+        case ir.Self():
             return f"{names.now}.me", POSTFIX
-        case Read(Self(), variable):
+        case ir.Read(ir.Self(), variable):
             return f"{names.now}.{attribute_name(variable)}", POSTFIX
-        case Entry(of_map, key):
+        case ir.Entry(of_map, key):
             return f"{translate(of_map, POSTFIX)}[{translate(key)}]", POSTFIX
-        case Not(Member(element, inside)):
+        case ir.Not(ir.Member(element, inside)):
             return f"{translate(element, UNION)} not in {translate(inside, UNION)}", COMPARED
-        case Not(operand):
+        case ir.Not(operand):
             return f"not {translate(operand, NOT)}", NOT
-        case Logical(Connective.IMPLIES, left, right):
+        case ir.Logical(ir.Connective.IMPLIES, left, right):
             return f"not {translate(left, NOT)} or {translate(right, OR)}", OR
-        case Logical(connective, left, right):
-            level = AND if connective is Connective.AND else OR
+        case ir.Logical(connective, left, right):
+            level = AND if connective is ir.Connective.AND else OR
             return f"{translate(left, level)} {connective.value} {translate(right, level)}", level
-        case Compare():
+        case ir.Compare():
             return _translate_comparison(expression, names), COMPARED
-        case Arithmetic(operator, left, right) if operator.notation is Notation.CALL:
+        case ir.Arithmetic(operator, left, right) if operator.notation is ir.Notation.CALL:
             return f"{operator.value}({translate(left)}, {translate(right)})", POSTFIX
-        case Arithmetic(operator, left, right):
-            level = PRODUCT if operator.notation is Notation.PRODUCT else SUM
+        case ir.Arithmetic(operator, left, right):
+            level = PRODUCT if operator.notation is ir.Notation.PRODUCT else SUM
             return f"{translate(left, level)} {operator.value} {translate(right, level + 1)}", level
-        case OneOf(value, alternatives):
+        case ir.OneOf(value, alternatives):
             among = ", ".join(translate(item) for item in alternatives)
             return f"{translate(value, UNION)} in ({among}{',' if len(alternatives) == 1 else ''})", COMPARED
-        case Member(element, inside):
+        case ir.Member(element, inside):
             return f"{translate(element, UNION)} in {translate(inside, UNION)}", COMPARED
-        case Subset(left, right):
+        case ir.Subset(left, right):
             return f"{translate(left, UNION)} <= {translate(right, UNION)}", COMPARED
-        case SetOf(elements):
+        case ir.SetOf(elements):
             listed = ", ".join(translate(element) for element in elements)
             return f"frozenset({{{listed}}})" if elements else "frozenset()", POSTFIX
-        case Everyone(of_set):
+        case ir.Everyone(of_set):
             return f'{names.now}.everyone["{of_set.of.kind}"]', POSTFIX
-        case Comprehension(variable, domain, condition):
+        case ir.Comprehension(variable, domain, condition):
             name, inner = names.bind(variable)
             return (
                 (
@@ -141,35 +112,35 @@ def _translate(expression: Expression, names: Names) -> tuple[str, int]:
                 ),
                 POSTFIX,
             )
-        case SetOperation(operation, left, right):
+        case ir.SetOperation(operation, left, right):
             sign, level = SETS[operation.value]
             return f"{translate(left, level)} {sign} {translate(right, level + 1)}", level
-        case Size(inside):
+        case ir.Size(inside):
             return f"len({translate(inside)})", POSTFIX
-        case Quantification(quantifier, variable, domain, body):
+        case ir.Quantification(quantifier, variable, domain, body):
             name, inner = names.bind(variable)
-            builtin = "any" if quantifier is Quantifier.EXISTS else "all"
+            builtin = "any" if quantifier is ir.Quantifier.EXISTS else "all"
             return f"{builtin}({translate_expression(body, inner, OR)} for {name} in {translate(domain, OR)})", POSTFIX
-        case Conditional(condition, yes, no):
+        case ir.Conditional(condition, yes, no):
             return f"{translate(yes, OR)} if {translate(condition, OR)} else {translate(no)}", CONDITIONAL
-        case Neighbour(process, offset, of_process):
+        case ir.Neighbour(process, offset, of_process):
             moved = f"{translate(process, SUM)} {'+' if offset > 0 else '-'} {abs(offset)}"
             return f'({moved}) % len({names.now}.everyone["{of_process.kind}"])', PRODUCT
-        case Apply(definition, _, arguments):
+        case ir.Apply(definition, _, arguments):
             call_arguments = [names.now, *map(translate, arguments)]
             return f"{names.definitions[definition]}({', '.join(call_arguments)})", POSTFIX
-        case IsArmed(_, timer):
+        case ir.IsArmed(_, timer):
             return f'"{timer}" in {names.now}.armed', COMPARED
-        case IsUp():
+        case ir.IsUp():
             return "True", POSTFIX
         case _:
             raise UnsupportedConstructError(f"`{show(expression)}` in a handler")
 
 
-def _translate_comparison(expression: Compare, names: Names) -> str:
+def _translate_comparison(expression: ir.Compare, names: Names) -> str:
     left, right = expression.left, expression.right
     sign = COMPARISONS.get(expression.comparison, expression.comparison.value)
     for item, other in ((left, right), (right, left)):
-        if isinstance(other, Constant) and other.value is None and expression.comparison in COMPARISONS:
+        if isinstance(other, ir.Constant) and other.value is None and expression.comparison in COMPARISONS:
             return f"{translate_expression(item, names, UNION)} {'is' if sign == '==' else 'is not'} None"
     return f"{translate_expression(left, names, UNION)} {sign} {translate_expression(right, names, UNION)}"

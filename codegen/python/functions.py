@@ -9,23 +9,12 @@ from oneleader.codegen.python.names import OWN, PARAMETERS, allocate_name, class
 from oneleader.codegen.python.quoting import INDENT, format_docstring
 from oneleader.codegen.python.statements import Emission, translate_block
 from oneleader.codegen.python.values import format_annotation
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Definition,
-    Event,
-    Handler,
-    Local,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Procedure,
-    Protocol,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import EnumType
 
-EventKey = tuple[type[Event], str]
+EventKey = tuple[type[ir.Event], str]
 """Identifies an event by its class and name, regardless of how a handler names its parameters."""
 
 
@@ -46,7 +35,7 @@ class FunctionNames:
 
     helpers: Mapping[str, str]
     """The functions for definitions and procedures, keyed by their names in the spec."""
-    handlers: Mapping[EventKey, tuple[tuple[str, Handler], ...]]
+    handlers: Mapping[EventKey, tuple[tuple[str, ir.Handler], ...]]
     """The handlers of each event, in the order in which they are tried."""
     asked: Mapping[EventKey, str]
     """The entry point that a node calls for each input or action."""
@@ -60,7 +49,7 @@ class FunctionNames:
 
 
 def allocate_function_names(
-    protocol: Protocol, kind: str, definitions: tuple[Definition, ...], enums: Mapping[EnumType, str]
+    protocol: Protocol, kind: str, definitions: tuple[ir.Definition, ...], enums: Mapping[EnumType, str]
 ) -> FunctionNames:
     """Allocate a unique name for each function of a process type."""
     taken = {*OWN, *(class_name(message.name) for message in protocol.messages), *enums.values()}
@@ -75,7 +64,7 @@ def allocate_function_names(
         name: name_for(name.replace(":", "_of_"))
         for name in (*(declared.name for declared in definitions), *procedures)
     }
-    events: dict[EventKey, list[Handler]] = {}
+    events: dict[EventKey, list[ir.Handler]] = {}
     for handler in protocol.handlers:
         if handler.kind == kind:
             events.setdefault(key_of(handler.event), []).append(handler)
@@ -86,33 +75,33 @@ def allocate_function_names(
         )
         for event, alternatives in events.items()
     }
-    entry_points = {event: name_for(event[1]) for event in events if event[0] in (OnInput, OnAction)}
+    entry_points = {event: name_for(event[1]) for event in events if event[0] in (ir.OnInput, ir.OnAction)}
     return FunctionNames(helpers, handlers, entry_points, frozenset(taken))
 
 
-def key_of(event: Event) -> EventKey:
+def key_of(event: ir.Event) -> EventKey:
     match event:
-        case OnStart():
-            return OnStart, ""
-        case OnMessage(name) | OnTimeout(name) | OnInput(name) | OnAction(name):
+        case ir.OnStart():
+            return ir.OnStart, ""
+        case ir.OnMessage(name) | ir.OnTimeout(name) | ir.OnInput(name) | ir.OnAction(name):
             return type(event), name
 
 
 def _handler_name(event: EventKey) -> str:
     sort, name = event
-    if sort is OnStart:
+    if sort is ir.OnStart:
         return "on_start"
-    return f"on_timeout_{name}" if sort is OnTimeout else f"on_{name}"
+    return f"on_timeout_{name}" if sort is ir.OnTimeout else f"on_{name}"
 
 
-def event_parameters(event: Event) -> tuple[Local, ...]:
+def event_parameters(event: ir.Event) -> tuple[ir.Local, ...]:
     """Return the locals that a handler binds for its event, including the sender of a message."""
     match event:
-        case OnMessage(_, parameters, sender):
+        case ir.OnMessage(_, parameters, sender):
             return (sender, *parameters)
-        case OnInput(_, parameters):
+        case ir.OnInput(_, parameters):
             return parameters
-        case OnStart() | OnTimeout() | OnAction():
+        case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
             return ()
 
 
@@ -125,18 +114,18 @@ class Writer:
     names: Names
     enums: Mapping[EnumType, str]
 
-    def translate_definition(self, name: str, of: Definition) -> Function:
+    def translate_definition(self, name: str, of: ir.Definition) -> Function:
         parameters, inner = self.bind_parameters(of.parameters)
         quoted = format_docstring(self.protocol, of, of.span, "Return whether the set is a majority.")
         result = format_annotation(of.body.type, self.enums.__getitem__)
         return Function(name, parameters, result, quoted, (f"{INDENT}return {translate_expression(of.body, inner)}",))
 
-    def translate_procedure(self, name: str, of: Procedure) -> Function:
+    def translate_procedure(self, name: str, of: ir.Procedure) -> Function:
         parameters, inner = self.bind_parameters(of.parameters)
         quoted = format_docstring(self.protocol, of, of.span, "")
         return Function(name, parameters, "None", quoted, tuple(translate_block(of.body, self.emission, inner)))
 
-    def translate_handler(self, name: str, of: Handler) -> Function:
+    def translate_handler(self, name: str, of: ir.Handler) -> Function:
         """Translate a handler to a function that returns whether it accepted the event."""
         parameters, inner = self.bind_parameters(event_parameters(of.event))
         guard = (
@@ -147,7 +136,7 @@ class Writer:
         lines = (*guard, *translate_block(of.body, self.emission, inner), f"{INDENT}return True")
         return Function(name, parameters, "bool", format_docstring(self.protocol, of, of.span, ""), lines)
 
-    def bind_parameters(self, parameters: tuple[Local, ...]) -> tuple[tuple[str, ...], Names]:
+    def bind_parameters(self, parameters: tuple[ir.Local, ...]) -> tuple[tuple[str, ...], Names]:
         """Return the annotated parameters, and the scope extended with them."""
         inner, annotated = self.names, []
         for parameter in parameters:

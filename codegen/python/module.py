@@ -35,26 +35,13 @@ from oneleader.codegen.python.values import (
     format_process_type,
 )
 from oneleader.codegen.templates import create_environment, format_stacked
+from oneleader.spec import protocol as ir
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Definition,
-    GivenConstraint,
-    Leader,
-    Message,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    ProcessKind,
-    Protocol,
-    Reset,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
 from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 
@@ -160,8 +147,8 @@ def map_python_names(protocol: Protocol) -> dict[str, PythonNames]:
             "parameters": {
                 name: attribute_name(name) for message in protocol.messages for name, _ in message.parameters
             },
-            "inputs": {spec_name: name for (sort, spec_name), name in asked.items() if sort is OnInput},
-            "actions": {spec_name: name for (sort, spec_name), name in asked.items() if sort is OnAction},
+            "inputs": {spec_name: name for (sort, spec_name), name in asked.items() if sort is ir.OnInput},
+            "actions": {spec_name: name for (sort, spec_name), name in asked.items() if sort is ir.OnAction},
         }
     return names
 
@@ -198,7 +185,7 @@ def build_messages_module(protocol: Protocol, enums: Mapping[EnumType, str]) -> 
 
 def build_process_module(
     protocol: Protocol,
-    kind: ProcessKind,
+    kind: ir.ProcessKind,
     enums: Mapping[EnumType, str],
     runtime: str,
     follows: bool,
@@ -234,16 +221,16 @@ def build_process_module(
             for alternatives in functions.handlers.values()
             for name, declared in alternatives
         ),
-        start=functions.emit_dispatch((OnStart, "")),
+        start=functions.emit_dispatch((ir.OnStart, "")),
         received={
             classes[message.name]: functions.emit_dispatch(
-                (OnMessage, message.name),
+                (ir.OnMessage, message.name),
                 "sender",
                 *(f"message.{attribute_name(name)}" for name, _ in message.parameters),
             )
             for message in received
         },
-        timeouts={timer.name: functions.emit_dispatch((OnTimeout, timer.name)) for timer in kind.timers},
+        timeouts={timer.name: functions.emit_dispatch((ir.OnTimeout, timer.name)) for timer in kind.timers},
         asked=tuple(_build_entry_points(kind, functions, writer)),
         leading=_build_leadership(protocol, kind, names),
         tables=_build_tables(kind, received, functions),
@@ -256,7 +243,7 @@ def build_process_module(
     )
 
 
-def _build_variables(kind: ProcessKind, enums: Mapping[EnumType, str]) -> Iterator[Variable]:
+def _build_variables(kind: ir.ProcessKind, enums: Mapping[EnumType, str]) -> Iterator[Variable]:
     """Yield the fields of a process's state. A map starts with the same value for every process."""
     for variable in kind.variables:
         initial, of = format_literal(variable.initial), variable.type
@@ -273,19 +260,19 @@ def _build_variables(kind: ProcessKind, enums: Mapping[EnumType, str]) -> Iterat
         )
 
 
-def _build_entry_points(kind: ProcessKind, functions: FunctionNames, writer: Writer) -> Iterator[EntryPoint]:
+def _build_entry_points(kind: ir.ProcessKind, functions: FunctionNames, writer: Writer) -> Iterator[EntryPoint]:
     for event, name in functions.asked.items():
         parameters, _ = writer.bind_parameters(event_parameters(functions.handlers[event][0][1].event))
         calls = functions.emit_dispatch(event, *(parameter.split(":")[0] for parameter in parameters))
         about = (
             "Handle an input from the application"
-            if event[0] is OnInput
+            if event[0] is ir.OnInput
             else f"Perform a spontaneous action of a {kind.name}"
         )
         yield EntryPoint(name, parameters, calls, about)
 
 
-def _build_tables(kind: ProcessKind, received: Iterable[Message], functions: FunctionNames) -> Tables:
+def _build_tables(kind: ir.ProcessKind, received: Iterable[ir.Message], functions: FunctionNames) -> Tables:
     return Tables(
         receives={message.name: f'"{message.sender}"' for message in received},
         names={
@@ -298,15 +285,15 @@ def _build_tables(kind: ProcessKind, received: Iterable[Message], functions: Fun
         },
         given={attribute_name(variable.name): _format_given(variable) for variable in kind.variables if variable.given},
         arguments=_format_accepted_arguments(functions),
-        inputs={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is OnInput},
-        actions={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is OnAction},
+        inputs={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is ir.OnInput},
+        actions={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is ir.OnAction},
     )
 
 
 def _format_given(constant: DeclaredVariable) -> str:
     """Return the source that describes the values of a `given` constant. A `nat` has the range of a TOML integer."""
     values = "range(2**63)" if isinstance(constant.type, NatType) else format_accepted_values(constant.type)[1:-2]
-    return f"Given({values}, distinct={constant.given is GivenConstraint.DISTINCT})"
+    return f"Given({values}, distinct={constant.given is ir.GivenConstraint.DISTINCT})"
 
 
 def _format_accepted_arguments(functions: FunctionNames) -> dict[str, str]:
@@ -314,7 +301,7 @@ def _format_accepted_arguments(functions: FunctionNames) -> dict[str, str]:
     accepted_by_input = {}
     for sort, name in functions.asked:
         event = functions.handlers[sort, name][0][1].event
-        if isinstance(event, OnInput) and event.parameters:
+        if isinstance(event, ir.OnInput) and event.parameters:
             accepted = [format_accepted_values(parameter.type) for parameter in event.parameters]
             accepted_by_input[name] = (
                 f"({accepted[0]},)" if len(accepted) == 1 else format_stacked("(", accepted, ")", 2)
@@ -322,15 +309,17 @@ def _format_accepted_arguments(functions: FunctionNames) -> dict[str, str]:
     return accepted_by_input
 
 
-def _get_leader(protocol: Protocol, kind: ProcessKind) -> Leader | None:
+def _get_leader(protocol: Protocol, kind: ir.ProcessKind) -> ir.Leader | None:
     return protocol.leader if protocol.leader is not None and protocol.leader.kind == kind.name else None
 
 
-def _build_leadership(protocol: Protocol, kind: ProcessKind, names: Names) -> LeaderCondition | None:
+def _build_leadership(protocol: Protocol, kind: ir.ProcessKind, names: Names) -> LeaderCondition | None:
     leader = _get_leader(protocol, kind)
     if leader is None:
         return None
-    resets = [part for body in list_bodies(protocol, kind.name) for part in walk_nodes(body) if isinstance(part, Reset)]
+    resets = [
+        part for body in list_bodies(protocol, kind.name) for part in walk_nodes(body) if isinstance(part, ir.Reset)
+    ]
     counted = {reset.since for reset in resets if reset.timer == leader.until and reset.since is not None}
     confirmation = None
     if (by := leader.confirmed_by) is not None:
@@ -345,7 +334,7 @@ def _build_leadership(protocol: Protocol, kind: ProcessKind, names: Names) -> Le
     )
 
 
-def _find_used_definitions(protocol: Protocol, kind: ProcessKind) -> tuple[Definition, ...]:
+def _find_used_definitions(protocol: Protocol, kind: ir.ProcessKind) -> tuple[ir.Definition, ...]:
     """Return the definitions that a process type uses, directly or indirectly, in declaration order."""
     leader = _get_leader(protocol, kind)
     pending: list[object] = [handler for handler in protocol.handlers if handler.kind == kind.name]
@@ -358,13 +347,13 @@ def _find_used_definitions(protocol: Protocol, kind: ProcessKind) -> tuple[Defin
             pending.append(_find_quorum(protocol, kind))
     while pending:
         for part in walk_nodes(pending.pop()):
-            if isinstance(part, Apply) and part.definition not in needed:
+            if isinstance(part, ir.Apply) and part.definition not in needed:
                 needed.add(part.definition)
                 pending.append(protocol.definition(part.definition))
     return tuple(declared for declared in protocol.definitions if declared.name in needed)
 
 
-def _find_quorum(protocol: Protocol, kind: ProcessKind) -> Definition:
+def _find_quorum(protocol: Protocol, kind: ir.ProcessKind) -> ir.Definition:
     """Return the definition of a quorum for a process type, or raise `UnsupportedConstructError` if there is none."""
     for definition in protocol.definitions:
         named = definition.name in ("quorum", f"quorum:{kind.name}")

@@ -14,28 +14,8 @@ from oneleader.codegen.python.expressions import (
 from oneleader.codegen.python.names import attribute_name, class_name
 from oneleader.codegen.python.quoting import INDENT
 from oneleader.codegen.python.values import add_range_check
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Expression,
-    For,
-    If,
-    Let,
-    Message,
-    Pass,
-    Procedure,
-    ProcessKind,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.show import show
 from oneleader.spec.types import MapType, OptionType, Type
 
@@ -44,14 +24,14 @@ from oneleader.spec.types import MapType, OptionType, Type
 class Emission:
     """The context for translating the statements of one process type. `called` maps procedures to Python names."""
 
-    kind: ProcessKind
-    messages: Mapping[str, Message]
-    procedures: Mapping[str, Procedure]
+    kind: ir.ProcessKind
+    messages: Mapping[str, ir.Message]
+    procedures: Mapping[str, ir.Procedure]
     called: Mapping[str, str]
 
 
 def translate_block(
-    statements: tuple[Statement, ...], emission: Emission, names: Names, indent: int = 1
+    statements: tuple[ir.Statement, ...], emission: Emission, names: Names, indent: int = 1
 ) -> Iterator[str]:
     """Yield the indented lines of a block. A local that a statement binds is in scope for the later statements."""
     has_lines = False
@@ -64,16 +44,16 @@ def translate_block(
         yield f"{INDENT * indent}pass"
 
 
-def _translate_statement(statement: Statement, emission: Emission, names: Names) -> tuple[Names, list[str]]:
+def _translate_statement(statement: ir.Statement, emission: Emission, names: Names) -> tuple[Names, list[str]]:
     """Translate one statement, and return the scope after it and its lines."""
 
-    def text(expression: Expression) -> str:
+    def text(expression: ir.Expression) -> str:
         return translate_expression(expression, names)
 
     match statement:
-        case Assign():
+        case ir.Assign():
             return names, [_translate_assignment(statement, emission, names)]
-        case If(arms):
+        case ir.If(arms):
             lines: list[str] = []
             for index, arm in enumerate(arms):
                 if arm.condition is None:
@@ -82,14 +62,14 @@ def _translate_statement(statement: Statement, emission: Emission, names: Names)
                     lines.append(f"{'elif' if index else 'if'} {text(arm.condition)}:")
                 lines += translate_block(arm.body, emission, names)
             return names, lines
-        case Send(message, arguments, receiver):
+        case ir.Send(message, arguments, receiver):
             declared = emission.messages[message]
             to = text(receiver)
             line = f'now.send("{declared.receiver}", {to}, {_construct_message(declared, arguments, names)})'
             if isinstance(receiver.type, OptionType) and _may_fail(declared, arguments, names):
                 return names, [f"if {translate_expression(receiver, names, UNION)} is not None:", INDENT + line]
             return names, [line]
-        case Broadcast(message, arguments):
+        case ir.Broadcast(message, arguments):
             declared = emission.messages[message]
             everyone = f'now.everyone["{declared.receiver}"]'
             is_own = declared.receiver == emission.kind.name
@@ -98,33 +78,33 @@ def _translate_statement(statement: Statement, emission: Emission, names: Names)
             if is_own and _may_fail(declared, arguments, names):
                 return names, [f"if len({everyone}) > 1:", INDENT + line]
             return names, [line]
-        case Reset(timer, _, since):
+        case ir.Reset(timer, _, since):
             since_argument = f', "{since}"' if since is not None else ""
             return names, [f'now.reset("{timer}"{since_argument})']
-        case Stop(timer):
+        case ir.Stop(timer):
             return names, [f'now.stop("{timer}")']
-        case Let(local, value):
+        case ir.Let(local, value):
             name, inner = names.bind(local)
             return inner, [f"{name} = {text(value)}"]
-        case For(variable, domain, body):
+        case ir.For(variable, domain, body):
             name, inner = names.bind(variable)
             return names, [f"for {name} in sorted({text(domain)}):", *translate_block(body, emission, inner)]
-        case Call(procedure, arguments):
+        case ir.Call(procedure, arguments):
             parameters = emission.procedures[procedure].parameters
             values = [add_range_check(text(a), p.type, a) for a, p in zip(arguments, parameters, strict=True)]
             return names, [f"{emission.called[procedure]}({', '.join(('now', *values))})"]
-        case Assert(condition):
+        case ir.Assert(condition):
             description = f"assert {show(condition)}".replace('"', "'")
             return names, [f"if {translate_negation(condition, names)}:", f'{INDENT}raise Impossible("{description}")']
-        case Unreachable():
+        case ir.Unreachable():
             return names, ['raise Impossible("unreachable")']
-        case Pass():
+        case ir.Pass():
             return names, ["pass"]
-        case Wait() | Choose():
+        case ir.Wait() | ir.Choose():
             raise UnsupportedConstructError("waiting messages and nondeterministic choices")
 
 
-def _translate_assignment(statement: Assign, emission: Emission, names: Names) -> str:
+def _translate_assignment(statement: ir.Assign, emission: Emission, names: Names) -> str:
     variable = emission.kind.variable(statement.variable)
     value = translate_expression(statement.value, names)
     target = f"now.{attribute_name(variable.name)}"
@@ -137,7 +117,7 @@ def _translate_assignment(statement: Assign, emission: Emission, names: Names) -
     return f"{target} = replaced({target}, {translate_expression(statement.key, names)}, {entry})"
 
 
-def _may_fail(message: Message, arguments: tuple[Expression, ...], names: Names) -> bool:
+def _may_fail(message: ir.Message, arguments: tuple[ir.Expression, ...], names: Names) -> bool:
     """Return whether an argument needs a range check, which must not fail if the message has no recipient."""
     values = zip(arguments, message.parameters, strict=True)
     return any(
@@ -146,7 +126,7 @@ def _may_fail(message: Message, arguments: tuple[Expression, ...], names: Names)
     )
 
 
-def _construct_message(message: Message, arguments: tuple[Expression, ...], names: Names) -> str:
+def _construct_message(message: ir.Message, arguments: tuple[ir.Expression, ...], names: Names) -> str:
     values = (
         f"{attribute_name(name)}={add_range_check(translate_expression(argument, names), of, argument)}"
         for argument, (name, of) in zip(arguments, message.parameters, strict=True)

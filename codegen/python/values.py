@@ -4,67 +4,58 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from oneleader.spec import types
 from oneleader.spec.protocol import Arithmetic, Constant, Entry, Expression, Local, Operator, Read, Size
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 
-def format_annotation(of: Type, enum_name: Callable[[EnumType], str]) -> str:
+def format_annotation(of: types.Type, enum_name: Callable[[types.EnumType], str]) -> str:
     """Return the annotation for a type. A process is its index, and a map is a tuple indexed by process."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return "bool"
-        case EnumType():
+        case types.EnumType():
             return enum_name(of)
-        case OptionType(inner):
+        case types.OptionType(inner):
             return f"{format_annotation(inner, enum_name)} | None"
-        case SetType():
+        case types.SetType():
             return "frozenset[int]"
-        case MapType(_, inner):
+        case types.MapType(_, inner):
             return f"tuple[{format_annotation(inner, enum_name)}, ...]"
         case _:
             return "int"
 
 
-def format_process_type(of: Type) -> str | None:
+def format_process_type(of: types.Type) -> str | None:
     """Return source naming the process type that `of` refers to, or None. A map yields a pair for keys and values."""
     match of:
-        case ProcessType(kind) | OptionType(ProcessType(kind)) | SetType(ProcessType(kind)):
+        case (
+            types.ProcessType(kind) | types.OptionType(types.ProcessType(kind)) | types.SetType(types.ProcessType(kind))
+        ):
             return f'"{kind}"'
-        case MapType(key, value):
+        case types.MapType(key, value):
             return f'("{key.kind}", {format_process_type(value)})'
         case _:
             return None
 
 
-def format_accepted_values(of: Type) -> str:
+def format_accepted_values(of: types.Type) -> str:
     """Return the source of the values that an input's argument accepts. See `runtime.process.Accepted`."""
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             return f"{format_accepted_values(inner).removesuffix(')')} None)"
-        case BoolType():
+        case types.BoolType():
             return "(bool,)"
-        case EnumType(values):
+        case types.EnumType(values):
             return f"(frozenset({{{', '.join(map(format_literal, sorted(values)))}}}),)"
-        case IntType(low, high):
+        case types.IntType(low, high):
             return f"(range({low}, {high + 1}),)"
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return f'("{kind}",)'
         case _:
             raise TypeError(f"an input's argument is no {of}")
 
 
-def format_literal(value: Value) -> str:
+def format_literal(value: types.Value) -> str:
     """Return the Python literal for a value of any type except a map."""
     match value:
         case frozenset():
@@ -82,33 +73,33 @@ def is_natural(expression: Expression) -> bool:
         case Constant(value):
             return isinstance(value, int) and value >= 0
         case Read() | Entry() | Local() | Size():
-            return isinstance(expression, Size) or isinstance(expression.type, NatType)
+            return isinstance(expression, Size) or isinstance(expression.type, types.NatType)
         case Arithmetic(Operator.PLUS | Operator.TIMES | Operator.MINIMUM | Operator.MAXIMUM, left, right):
             return is_natural(left) and is_natural(right)
         case _:
             return False
 
 
-def add_range_check(value: str, of: Type, expression: Expression) -> str:
+def add_range_check(value: str, of: types.Type, expression: Expression) -> str:
     """Wrap the source `value` in a range check for the type `of`, unless `expression` is known to be in range."""
-    if isinstance(of, NatType) and is_natural(expression):
+    if isinstance(of, types.NatType) and is_natural(expression):
         return value
     if expression.type == of and isinstance(expression, Read | Entry | Local):
         return value
     return _add_range_check(value, of)
 
 
-def _add_range_check(value: str, of: Type) -> str:
+def _add_range_check(value: str, of: types.Type) -> str:
     match of:
-        case NatType():
+        case types.NatType():
             return f"natural({value})"
-        case IntType(low, high):
+        case types.IntType(low, high):
             return f"within({value}, {low}, {high})"
-        case OptionType(NatType()):
+        case types.OptionType(types.NatType()):
             return f"optional_natural({value})"
-        case OptionType(IntType(low, high)):
+        case types.OptionType(types.IntType(low, high)):
             return f"optional_within({value}, {low}, {high})"
-        case MapType(_, inner) if _add_range_check("", inner):
+        case types.MapType(_, inner) if _add_range_check("", inner):
             return f"tuple({_add_range_check('entry', inner)} for entry in {value})"
         case _:
             return value

@@ -28,35 +28,12 @@ from oneleader.codegen.tla.expressions import (
     translate_expression,
     wrap_expression,
 )
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.environment import ABLE, Flag, Flags
 from oneleader.spec.instance import Instance
-from oneleader.spec.protocol import (
-    Connective,
-    Expression,
-    Fault,
-    Handler,
-    Logical,
-    Message,
-    OnAction,
-    OnInput,
-    OnMessage,
-    ProcessKind,
-)
 from oneleader.spec.source import NOWHERE, Span
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    find_numeric_type,
-)
 
 LINE_COLUMNS = 100
 Lines = list[str]
@@ -76,7 +53,7 @@ class TlaModule:
     ranges: Ranges
     variables: list[str] = field(default_factory=list)
     sides: str = ""
-    counters: dict[Fault, str] = field(default_factory=dict)
+    counters: dict[ir.Fault, str] = field(default_factory=dict)
     definitions: list[str] = field(default_factory=list)
     calls: dict[str, list[str]] = field(default_factory=dict)
 
@@ -282,7 +259,7 @@ def _build_bound_conditions(module: TlaModule, action: Action) -> Lines:
     for variable in instance.protocol.kind(effects.kind).variables:
         where = (effects.kind, variable.name)
         cap = instance.caps.variables.get(where)
-        if cap is None or not isinstance(find_numeric_type(variable.type), NatType):
+        if cap is None or not isinstance(types.find_numeric_type(variable.type), types.NatType):
             continue
         may_grow = variable.name in effects.values and module.ranges.stored[where][1] > cap
         if may_grow or module.ranges.kept[where][1] > cap:
@@ -299,13 +276,21 @@ def _build_bound_conditions(module: TlaModule, action: Action) -> Lines:
     return lines
 
 
-def _at_most(held: str, of: Type, limit: str, tla_names: TlaNames) -> str:
+def _at_most(held: str, of: types.Type, limit: str, tla_names: TlaNames) -> str:
     match of:
-        case OptionType():
+        case types.OptionType():
             return f"(IF {held} = none THEN TRUE ELSE {held} <= {limit})"  # TLC would branch on both sides of `\/`
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             return f"\\A k \\in {tla_names.kinds[kind]} : {_at_most(f'{held}[k]', inner, limit, tla_names)}"
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.ProcessType()
+            | types.SetType()
+        ):
             return f"{held} <= {limit}"
         case _:
             assert_never(of)
@@ -315,7 +300,7 @@ def _at_most(held: str, of: Type, limit: str, tla_names: TlaNames) -> str:
 
 
 def emit_priority_guards(
-    handlers: tuple[Handler, ...], position: int, known: list[dict[int, Text]], effects: Effects
+    handlers: tuple[ir.Handler, ...], position: int, known: list[dict[int, Text]], effects: Effects
 ) -> list[Text]:
     """Return the conditions that the handler at `position` is the first whose guard holds.
 
@@ -336,10 +321,10 @@ def emit_priority_guards(
     return [FALSE] if any(negate(guard) in kept for guard in kept) else kept
 
 
-def _split_disjuncts(guards: list[Expression]) -> list[Expression]:
-    disjuncts: list[Expression] = []
+def _split_disjuncts(guards: list[ir.Expression]) -> list[ir.Expression]:
+    disjuncts: list[ir.Expression] = []
     for guard in guards:
-        if isinstance(guard, Logical) and guard.connective is Connective.OR:
+        if isinstance(guard, ir.Logical) and guard.connective is ir.Connective.OR:
             disjuncts += _split_disjuncts([guard.left, guard.right])
         else:
             disjuncts.append(guard)
@@ -376,7 +361,7 @@ def _may_fire(module: TlaModule, kind: str, timer: str) -> list[Text]:
     return [Text(f"{count.text} >= {clock.shortest}", COMPARISON)]
 
 
-def define_delivery_actions(module: TlaModule, message: Message) -> None:
+def define_delivery_actions(module: TlaModule, message: ir.Message) -> None:
     """Define an action for each handler of a message, and one that discards it from a link if no guard holds."""
     tla_names, network = module.known, module.instance.network
     handlers = find_message_handlers(module.instance.protocol, message.name)
@@ -385,7 +370,7 @@ def define_delivery_actions(module: TlaModule, message: Message) -> None:
     sender = Text("msg.from") if growing else Text("from")
     locals_of: list[dict[int, Text]] = []
     for handler in handlers:
-        assert isinstance(handler.event, OnMessage)
+        assert isinstance(handler.event, ir.OnMessage)
         given = [Text(f"msg.{tla_names.fields[message.name, name]}") for name, _ in message.parameters]
         bound = {p.identity: value for p, value in zip(handler.event.parameters, given, strict=True)}
         locals_of.append({**bound, handler.event.sender.identity: sender})
@@ -421,7 +406,7 @@ def define_delivery_actions(module: TlaModule, message: Message) -> None:
             define_action(module, action, binder)
 
 
-def define_local_actions(module: TlaModule, kind: ProcessKind) -> None:
+def define_local_actions(module: TlaModule, kind: ir.ProcessKind) -> None:
     """Define an action for each handler of a timer, a spontaneous action or an input."""
     tla_names, protocol = module.known, module.instance.protocol
     binder = f"self \\in {tla_names.kinds[kind.name]}"
@@ -447,13 +432,13 @@ def define_local_actions(module: TlaModule, kind: ProcessKind) -> None:
                 action.remark = IGNORED
             define_action(module, action, binder)
     for handler in protocol.handlers:
-        if handler.kind != kind.name or not isinstance(handler.event, OnAction | OnInput):
+        if handler.kind != kind.name or not isinstance(handler.event, ir.OnAction | ir.OnInput):
             continue
         handlers = find_handlers(protocol, kind.name, handler.event)
         effects = create_effects(module, kind.name)
         binders, parameters = [binder], ["self"]
         locals_of: dict[int, Text] = {}
-        for parameter in handler.event.parameters if isinstance(handler.event, OnInput) else ():
+        for parameter in handler.event.parameters if isinstance(handler.event, ir.OnInput) else ():
             name = effects.names.allocate(parameter.name)
             binders.append(f"{name} \\in {set_of_values(parameter.type, tla_names)}")
             parameters.append(name)
@@ -473,26 +458,26 @@ def define_local_actions(module: TlaModule, kind: ProcessKind) -> None:
         define_action(module, action, ", ".join(binders))
 
 
-def set_of_values(of: Type, tla_names: TlaNames, naturals: str = "Nat") -> str:
+def set_of_values(of: types.Type, tla_names: TlaNames, naturals: str = "Nat") -> str:
     """Return the TLA+ set of a type's values. `naturals` is the set to use for `nat`."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return "BOOLEAN"
-        case EnumType():
+        case types.EnumType():
             return "{" + ", ".join(f'"{value}"' for value in of.values) + "}"
-        case NatType():
+        case types.NatType():
             return naturals
-        case IntType(low, high):
+        case types.IntType(low, high):
             return f"({low} .. {high})"
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return tla_names.kinds[kind]
-        case OptionType(inner):
+        case types.OptionType(inner):
             return f"({{none}} \\cup {set_of_values(inner, tla_names, naturals)})"
-        case SetType(ProcessType(kind)):
+        case types.SetType(types.ProcessType(kind)):
             return f"(SUBSET {tla_names.kinds[kind]})"
-        case MapType(ProcessType(kind), inner):
+        case types.MapType(types.ProcessType(kind), inner):
             return f"[{tla_names.kinds[kind]} -> {set_of_values(inner, tla_names, naturals)}]"
-        case NumberType():
+        case types.NumberType():
             return "Int"
         case _:
             assert_never(of)

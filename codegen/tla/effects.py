@@ -27,26 +27,7 @@ from oneleader.codegen.tla.expressions import (
     negate,
     translate_expression,
 )
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Expression,
-    For,
-    If,
-    Let,
-    Local,
-    Message,
-    Pass,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.source import Span
 from oneleader.spec.types import IntType, MapType, NatType, OptionType, Type, find_numeric_type
 
@@ -133,38 +114,38 @@ def empty_link(effects: Effects) -> Text:
     return Text("EmptyBag") if effects.known.instance.network.reordering else Text("<<>>")
 
 
-def run(statements: tuple[Statement, ...], effects: Effects) -> None:
+def run(statements: tuple[ir.Statement, ...], effects: Effects) -> None:
     """Execute statements symbolically, updating `effects`."""
     for statement in statements:
         _run_statement(statement, effects)
 
 
-def _run_statement(statement: Statement, effects: Effects) -> None:
+def _run_statement(statement: ir.Statement, effects: Effects) -> None:
     match statement:
-        case If():
+        case ir.If():
             _run_if(statement, effects)
-        case Assign():
+        case ir.Assign():
             _assign(statement, effects)
-        case Send():
+        case ir.Send():
             receiver = translate_expression(statement.receiver, effects.place)
             is_option = isinstance(statement.receiver.type, OptionType)
             given = _translate_arguments(statement.message, statement.arguments, effects)
             has_receiver = is_not_none(receiver) if is_option else TRUE
             _check_arguments(statement.message, statement.arguments, given, has_receiver, effects)
             _send(statement, given, receiver, has_receiver, effects)
-        case Broadcast():
+        case ir.Broadcast():
             _broadcast(statement, effects)
-        case Reset(timer):
+        case ir.Reset(timer):
             effects.armed[timer] = TRUE
-        case Stop(timer):
+        case ir.Stop(timer):
             effects.armed[timer] = FALSE
-        case Let():
+        case ir.Let():
             effects.locals[statement.local.identity] = effects.let(
                 statement.local.name, translate_expression(statement.value, effects.place)
             )
-        case For():
+        case ir.For():
             _run_for(statement, effects)
-        case Call():
+        case ir.Call():
             procedure = effects.known.instance.protocol.procedure(statement.procedure)
             for parameter, argument in zip(procedure.parameters, statement.arguments, strict=True):
                 argument_value = translate_expression(argument, effects.place)
@@ -173,18 +154,18 @@ def _run_statement(statement: Statement, effects: Effects) -> None:
                 _require_in_range(argument_value, parameter.type, interval, reason, statement.span, effects)
                 effects.locals[parameter.identity] = effects.let(parameter.name, argument_value)
             run(procedure.body, effects)
-        case Pass():
+        case ir.Pass():
             pass
-        case Assert():
+        case ir.Assert():
             _demand(
                 translate_expression(statement.condition, effects.place),
                 "the assertion is false",
                 statement.span,
                 effects,
             )
-        case Unreachable():
+        case ir.Unreachable():
             _demand(FALSE, "unreachable code was reached", statement.span, effects)
-        case Wait() | Choose():
+        case ir.Wait() | ir.Choose():
             raise TypeError(f"{type(statement).__name__} has been refused")
         case _:
             assert_never(statement)
@@ -226,7 +207,7 @@ def _require_in_range(
     _demand(fits, reason, span, effects)
 
 
-def _run_if(statement: If, effects: Effects) -> None:
+def _run_if(statement: ir.If, effects: Effects) -> None:
     """Execute each branch on a copy of the state, and merge the results under the branch conditions."""
     otherwise: list[Text] = []
     arms: list[tuple[Text, Effects]] = []
@@ -289,7 +270,7 @@ def _parenthesize(value: Text) -> str:
     return value.text if value.level < OTHER else f"({value.text})"
 
 
-def _assign(statement: Assign, effects: Effects) -> None:
+def _assign(statement: ir.Assign, effects: Effects) -> None:
     protocol = effects.known.instance.protocol
     declared = protocol.kind(effects.kind).variable(statement.variable).type
     stored: Type = declared
@@ -317,7 +298,7 @@ def _assign(statement: Assign, effects: Effects) -> None:
 # Loops ---------------------------------------------------------------------------------------------------------------
 
 
-def _run_for(statement: For, effects: Effects) -> None:
+def _run_for(statement: ir.For, effects: Effects) -> None:
     """Execute a loop for all elements at once.
 
     This is valid because the map entry of an element, and the messages sent to it, depend only on that element.
@@ -397,7 +378,7 @@ def find_used_lets(lets: list[tuple[str, Text]], used: list[Text]) -> list[tuple
 # Sending -------------------------------------------------------------------------------------------------------------
 
 
-def _translate_arguments(message: str, arguments: tuple[Expression, ...], effects: Effects) -> list[Text]:
+def _translate_arguments(message: str, arguments: tuple[ir.Expression, ...], effects: Effects) -> list[Text]:
     declared = effects.known.instance.protocol.message(message)
     return [
         effects.let(name, translate_expression(argument, effects.place))
@@ -408,7 +389,7 @@ def _translate_arguments(message: str, arguments: tuple[Expression, ...], effect
 
 
 def _check_arguments(
-    message: str, arguments: tuple[Expression, ...], given: list[Text], has_receiver: Text, effects: Effects
+    message: str, arguments: tuple[ir.Expression, ...], given: list[Text], has_receiver: Text, effects: Effects
 ) -> None:
     """Add the range checks and bounds for the arguments of a message that is sent if `there` holds."""
     instance = effects.known.instance
@@ -432,7 +413,7 @@ def _check_arguments(
     effects.path = outer
 
 
-def record(message: Message, given: list[Text], me: Text, receiver: Text | None, tla_names: TlaNames) -> Text:
+def record(message: ir.Message, given: list[Text], me: Text, receiver: Text | None, tla_names: TlaNames) -> Text:
     """Return the TLA+ record for a message."""
     fields = [f'type |-> "{message.name}"']
     if tla_names.instance.network.is_growing_set:
@@ -445,7 +426,7 @@ def record(message: Message, given: list[Text], me: Text, receiver: Text | None,
     return Text(f"[{', '.join(fields)}]")
 
 
-def _send(statement: Send, given: list[Text], receiver: Text, has_receiver: Text, effects: Effects) -> None:
+def _send(statement: ir.Send, given: list[Text], receiver: Text, has_receiver: Text, effects: Effects) -> None:
     message = effects.known.instance.protocol.message(statement.message)
     if is_set(effects):
         messages = Text("{" + record(message, given, effects.me, receiver, effects.known).text + "}")
@@ -460,11 +441,11 @@ def _send(statement: Send, given: list[Text], receiver: Text, has_receiver: Text
     _append_to_link((message.sender, message.receiver), conditional(is_target, value, empty_link(effects)), effects)
 
 
-def _is_local(receiver: Expression, identity: int) -> bool:
-    return isinstance(receiver, Local) and receiver.identity == identity
+def _is_local(receiver: ir.Expression, identity: int) -> bool:
+    return isinstance(receiver, ir.Local) and receiver.identity == identity
 
 
-def _broadcast(statement: Broadcast, effects: Effects) -> None:
+def _broadcast(statement: ir.Broadcast, effects: Effects) -> None:
     known = effects.known
     instance = known.instance
     message = instance.protocol.message(statement.message)

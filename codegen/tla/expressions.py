@@ -12,45 +12,9 @@ from typing import assert_never
 
 from oneleader.codegen.inline import inline_definitions, kind_of, walk
 from oneleader.codegen.instance import Names
+from oneleader.spec import protocol as ir
 from oneleader.spec.instance import Instance
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    Message,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import Value
 
 ATOM, SUM, COMPARISON, OTHER = range(4)
@@ -255,101 +219,105 @@ def translate_constant(value: Value) -> Text:
             return Text("{}")
 
 
-def translate_expression(expression: Expression, place: Context) -> Text:
+def translate_expression(expression: ir.Expression, place: Context) -> Text:
     """Translate an expression to TLA+."""
     known = place.known
 
-    def of(part: Expression) -> Text:
+    def of(part: ir.Expression) -> Text:
         return translate_expression(part, place)
 
     match expression:
-        case Constant():
+        case ir.Constant():
             return translate_constant(expression.value)
-        case Local():
+        case ir.Local():
             return place.locals[expression.identity]
-        case Self():
+        case ir.Self():
             assert place.me is not None
             return place.me
-        case Read():
-            changed = place.own(expression.variable) if isinstance(expression.process, Self) else None
+        case ir.Read():
+            changed = place.own(expression.variable) if isinstance(expression.process, ir.Self) else None
             if changed is not None:
                 return changed
             variable = known.variables[kind_of(expression.process.type), expression.variable]
             return Text(f"{variable}[{of(expression.process).text}]")
-        case Entry():
+        case ir.Entry():
             return Text(f"{_format_operator(of(expression.map))}[{of(expression.key).text}]")
-        case Not():
+        case ir.Not():
             return negate(of(expression.operand))
-        case Logical():
+        case ir.Logical():
             left, right = of(expression.left), of(expression.right)
             match expression.connective:
-                case Connective.AND:
+                case ir.Connective.AND:
                     return all_of((left, right))
-                case Connective.OR:
+                case ir.Connective.OR:
                     return any_of((left, right))
-                case Connective.IMPLIES:
+                case ir.Connective.IMPLIES:
                     return implies(left, right)
                 case _:
                     assert_never(expression.connective)
-        case Compare():
+        case ir.Compare():
             left, right = of(expression.left), of(expression.right)
-            if expression.comparison is Comparison.EQUAL:
+            if expression.comparison is ir.Comparison.EQUAL:
                 return equal(left, right)
-            signs = {Comparison.DIFFERENT: "#", Comparison.LESS_EQUAL: "<=", Comparison.GREATER_EQUAL: ">="}
+            signs = {ir.Comparison.DIFFERENT: "#", ir.Comparison.LESS_EQUAL: "<=", ir.Comparison.GREATER_EQUAL: ">="}
             return binary(left, signs.get(expression.comparison, expression.comparison.value), right)
-        case Arithmetic():
+        case ir.Arithmetic():
             return _translate_arithmetic(expression.operator, of(expression.left), of(expression.right), known)
-        case OneOf():
+        case ir.OneOf():
             alternatives = ", ".join(of(alternative).text for alternative in expression.alternatives)
             return binary(of(expression.value), "\\in", Text(f"{{{alternatives}}}"))
-        case Member():
+        case ir.Member():
             return binary(of(expression.element), "\\in", of(expression.set))
-        case Subset():
+        case ir.Subset():
             return binary(of(expression.left), "\\subseteq", of(expression.right))
-        case SetOf():
+        case ir.SetOf():
             return Text("{" + ", ".join(of(element).text for element in expression.elements) + "}")
-        case Everyone():
+        case ir.Everyone():
             return Text(known.kinds[expression.type.of.kind])
-        case Comprehension():
+        case ir.Comprehension():
             name, inner = bind_variable(expression.variable, place)
             return Text(
                 f"{{{name} \\in {of(expression.domain).text} : "
                 f"{translate_expression(expression.condition, inner).text}}}"
             )
-        case SetOperation():
-            signs_of = {SetOperator.UNION: "\\cup", SetOperator.DIFFERENCE: "\\", SetOperator.INTERSECTION: "\\cap"}
+        case ir.SetOperation():
+            signs_of = {
+                ir.SetOperator.UNION: "\\cup",
+                ir.SetOperator.DIFFERENCE: "\\",
+                ir.SetOperator.INTERSECTION: "\\cap",
+            }
             return binary(of(expression.left), signs_of[expression.operator], of(expression.right), SUM)
-        case Size():
+        case ir.Size():
             return Text(f"Cardinality({of(expression.set).text})")
-        case Quantification():
+        case ir.Quantification():
             name, inner = bind_variable(expression.variable, place)
             every = _get_quantifier_symbol(expression.quantifier)
             inside = translate_expression(expression.body, inner).text
             return Text(f"{every} {name} \\in {of(expression.domain).as_operand()} : {inside}", OTHER)
-        case MessageQuantification():
+        case ir.MessageQuantification():
             return _translate_in_flight(expression, place)
-        case LeaderQuantification():
+        case ir.LeaderQuantification():
             name = place.names.allocate("past")
             bound_to = {expression.process.identity: Text(f"{name}[1]"), expression.token.identity: Text(f"{name}[2]")}
             body = translate_expression(expression.body, _extend_context(place, bound_to))
             return _quantify(expression.quantifier, f"{name} \\in {known.led}", [], body)
-        case Conditional():
+        case ir.Conditional():
             return conditional(of(expression.condition), of(expression.yes), of(expression.no))
-        case Neighbour():
+        case ir.Neighbour():
             return _translate_neighbour(expression, of(expression.process), known)
-        case Apply():
+        case ir.Apply():
             return _translate_application(expression, place)
-        case IsArmed():
+        case ir.IsArmed():
             variable = known.armed[kind_of(expression.process.type), expression.timer]
             return Text(f"{variable}[{of(expression.process).text}]")
-        case IsUp():
+        case ir.IsUp():
             up = known.up.get(kind_of(expression.process.type))
             return TRUE if up is None else Text(f"{up}[{of(expression.process).text}]")
-        case Next():
+        case ir.Next():
             now = of(expression.operand)
             simple = re.fullmatch(r"(\w+)(\[\w+\])", now.text)
             return Text(f"{simple[1]}'{simple[2]}" if simple is not None else f"({now.text})'")
-        case ElapsedTicks() | IsPaused():
+        case ir.ElapsedTicks() | ir.IsPaused():
             raise TypeError(f"no variable, see spec.clocks: {expression}")
         case _:
             assert_never(expression)
@@ -359,7 +327,7 @@ def _format_operator(function: Text) -> str:
     return function.as_operand()
 
 
-def bind_variable(variable: Local, place: Context) -> tuple[str, Context]:
+def bind_variable(variable: ir.Local, place: Context) -> tuple[str, Context]:
     """Allocate a name for a bound variable, and return it with the extended context."""
     name = place.names.allocate(variable.name)
     return name, _extend_context(place, {variable.identity: Text(name)})
@@ -369,19 +337,19 @@ def _extend_context(place: Context, locals_of: Mapping[int, Text]) -> Context:
     return replace(place, locals={**place.locals, **locals_of})
 
 
-def _translate_in_flight(expression: MessageQuantification, place: Context) -> Text:
+def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -> Text:
     """Translate a quantifier over the messages in flight, which are in one set or on per-link queues or bags."""
     known = place.known
     growing = known.instance.network.is_growing_set
     if expression.is_beside and growing:
         expression = expand_pair_quantifier(expression)
     if expression.later is not None and known.instance.network.reordering and not expression.is_beside:
-        return TRUE if expression.quantifier is Quantifier.FORALL else FALSE
+        return TRUE if expression.quantifier is ir.Quantifier.FORALL else FALSE
     declared = known.instance.protocol.message(expression.message)
     present: list[Text] = []
     bindings: dict[int, Text] = {}
 
-    def bind_message(message: Message, parameters: tuple[Local, ...], record: str) -> None:
+    def bind_message(message: ir.Message, parameters: tuple[ir.Local, ...], record: str) -> None:
         present.append(binary(Text(f"{record}.type"), "=", translate_constant(message.name)))
         for parameter, (name, _) in zip(parameters, message.parameters, strict=True):
             bindings[parameter.identity] = Text(f"{record}.{known.fields[message.name, name]}")
@@ -423,30 +391,30 @@ def _translate_in_flight(expression: MessageQuantification, place: Context) -> T
     )
 
 
-def _get_quantifier_symbol(quantifier: Quantifier) -> str:
-    return "\\E" if quantifier is Quantifier.EXISTS else "\\A"
+def _get_quantifier_symbol(quantifier: ir.Quantifier) -> str:
+    return "\\E" if quantifier is ir.Quantifier.EXISTS else "\\A"
 
 
-def _quantify(quantifier: Quantifier, binders: str, present: list[Text], body: Text) -> Text:
+def _quantify(quantifier: ir.Quantifier, binders: str, present: list[Text], body: Text) -> Text:
     """Quantify `body` over the bindings that satisfy the conditions in `present`."""
-    exists = quantifier is Quantifier.EXISTS
+    exists = quantifier is ir.Quantifier.EXISTS
     inside = all_of((*present, body)) if exists else implies(all_of(present), body)
     return Text(f"{_get_quantifier_symbol(quantifier)} {binders} : {inside.text}", OTHER)
 
 
-def _translate_arithmetic(operator: Operator, left: Text, right: Text, tla_names: TlaNames) -> Text:
+def _translate_arithmetic(operator: ir.Operator, left: Text, right: Text, tla_names: TlaNames) -> Text:
     match operator:
-        case Operator.MINIMUM | Operator.MAXIMUM:
-            name = "Minimum" if operator is Operator.MINIMUM else "Maximum"
+        case ir.Operator.MINIMUM | ir.Operator.MAXIMUM:
+            name = "Minimum" if operator is ir.Operator.MINIMUM else "Maximum"
             tla_names.uses.add(name)
             return Text(f"{name}({left.text}, {right.text})")
-        case Operator.MINUS | Operator.PLUS | Operator.TIMES:
+        case ir.Operator.MINUS | ir.Operator.PLUS | ir.Operator.TIMES:
             return binary(left, operator.value, right, SUM)
         case _:
             assert_never(operator)
 
 
-def _translate_neighbour(expression: Neighbour, process: Text, tla_names: TlaNames) -> Text:
+def _translate_neighbour(expression: ir.Neighbour, process: Text, tla_names: TlaNames) -> Text:
     kind = expression.type.kind
     count, base = tla_names.instance.size(kind), tla_names.bases[kind]
     offset = expression.offset % count
@@ -455,11 +423,11 @@ def _translate_neighbour(expression: Neighbour, process: Text, tla_names: TlaNam
     return Text(f"{base} + ((({process.as_operand()} - {base}) + {offset}) % {count})", SUM)
 
 
-def _translate_application(expression: Apply, place: Context) -> Text:
+def _translate_application(expression: ir.Apply, place: Context) -> Text:
     """Translate a use of a definition. It is inlined if it reads a variable that the handler has already changed."""
     protocol = place.known.instance.protocol
     body = inline_definitions(expression, protocol)
-    own = [part.variable for part in walk(body) if isinstance(part, Read) and isinstance(part.process, Self)]
+    own = [part.variable for part in walk(body) if isinstance(part, ir.Read) and isinstance(part.process, ir.Self)]
     if any(place.own(variable) is not None for variable in own):
         return translate_expression(body, place)
     process = [] if expression.process is None else [translate_expression(expression.process, place).text]

@@ -20,20 +20,8 @@ from oneleader.codegen.tla.module import Export, build_export, format_constants,
 from oneleader.codegen.tla.properties import StateInvariant, translate_property
 from oneleader.codegen.tla.time import iter_clock_invariants
 from oneleader.codegen.tla.typing import NONE_OF, PROCESS, annotate
+from oneleader.spec import protocol as ir
 from oneleader.spec.instance import Instance
-from oneleader.spec.protocol import (
-    Connective,
-    Expression,
-    IsArmed,
-    IsUp,
-    LeaderQuantification,
-    Logical,
-    Message,
-    MessageQuantification,
-    Quantification,
-    Quantifier,
-    Read,
-)
 from oneleader.spec.types import NatType, ProcessType, Type, find_numeric_type
 
 
@@ -105,8 +93,8 @@ def export_induction_check(instance: Instance, symmetry: bool = False) -> Induct
     counted = [(new(wanted), text, reads) for wanted, text, reads in iter_clock_invariants(module)]
     conjuncts += [_Conjunct(operator, reads) for operator, _, reads in counted]
     narrowed = {
-        module.messages: _define_element_filter(export, names.underway, names.one, MessageQuantification),
-        module.led: _define_element_filter(export, names.may_have_led, names.one, LeaderQuantification),
+        module.messages: _define_element_filter(export, names.underway, names.one, ir.MessageQuantification),
+        module.led: _define_element_filter(export, names.may_have_led, names.one, ir.LeaderQuantification),
     }
     parts = [
         *export.behaviour,
@@ -250,12 +238,12 @@ def _define_message_sets(module: TlaModule, names: _Names) -> Iterator[str]:
         yield f"{comment_line}\n{names.on_links[link]} ==\n{_union(module, on_link)}\n"
 
 
-def _union(module: TlaModule, messages: Iterable[Message]) -> str:
+def _union(module: TlaModule, messages: Iterable[ir.Message]) -> str:
     each = [_build_message_set(module, message) for message in messages]
     return " \\cup\n".join(f"  {item}" for item in each) or "  {}"
 
 
-def _build_message_set(module: TlaModule, message: Message) -> str:
+def _build_message_set(module: TlaModule, message: ir.Message) -> str:
     known, instance = module.known, module.instance
     inside = known.names.open_scope()
     binders: list[str] = []
@@ -315,27 +303,27 @@ def _define_invariant(
 
 
 def _define_element_filter(
-    export: Export, name: str, one: str, sort: type[MessageQuantification] | type[LeaderQuantification]
+    export: Export, name: str, one: str, sort: type[ir.MessageQuantification] | type[ir.LeaderQuantification]
 ) -> str:
     """Return a filter on single messages or leader history entries, or "" if no clause provides one.
 
     The filter consists of the clauses that constrain each element independently, applied to a singleton set.
     """
     module, known = export.module, export.module.known
-    if sort is MessageQuantification:
+    if sort is ir.MessageQuantification:
         subject, known = "a single message", replace(known, messages=f"{{{one}}}")
-        barred: tuple[type[MessageQuantification] | type[LeaderQuantification], ...] = (
-            MessageQuantification,
-            LeaderQuantification,
+        barred: tuple[type[ir.MessageQuantification] | type[ir.LeaderQuantification], ...] = (
+            ir.MessageQuantification,
+            ir.LeaderQuantification,
         )
     else:
         # The leader history is enumerated after the messages, so its filter may refer to them.
         subject, known, barred = (
             "a single entry of the leader history",
             replace(known, led=f"{{{one}}}"),
-            (LeaderQuantification,),
+            (ir.LeaderQuantification,),
         )
-    if not (module.messages if sort is MessageQuantification else module.led):
+    if not (module.messages if sort is ir.MessageQuantification else module.led):
         return ""
     parts = [
         translate_property(stated.declared, replace(module, known=known))
@@ -349,32 +337,32 @@ def _define_element_filter(
 
 
 def _of_each(
-    expression: Expression,
-    sort: type[MessageQuantification] | type[LeaderQuantification],
-    barred: tuple[type[MessageQuantification] | type[LeaderQuantification], ...],
+    expression: ir.Expression,
+    sort: type[ir.MessageQuantification] | type[ir.LeaderQuantification],
+    barred: tuple[type[ir.MessageQuantification] | type[ir.LeaderQuantification], ...],
 ) -> bool:
     """Return whether a formula is syntactically known to hold of a set exactly if it holds of each singleton subset."""
 
-    def free(part: Expression) -> bool:
+    def free(part: ir.Expression) -> bool:
         return not any(isinstance(inner, barred) for inner in walk(part))
 
     match expression:
-        case Quantification(Quantifier.FORALL, _, domain, body):
+        case ir.Quantification(ir.Quantifier.FORALL, _, domain, body):
             return free(domain) and _of_each(body, sort, barred)
-        case Logical(connective=Connective.IMPLIES, left=left, right=right):
+        case ir.Logical(connective=ir.Connective.IMPLIES, left=left, right=right):
             return free(left) and _of_each(right, sort, barred)
-        case Logical(connective=Connective.AND, left=left, right=right):
+        case ir.Logical(connective=ir.Connective.AND, left=left, right=right):
             return _of_each(left, sort, barred) and _of_each(right, sort, barred)
-        case MessageQuantification(Quantifier.FORALL) | LeaderQuantification(Quantifier.FORALL) if isinstance(
-            expression, sort
+        case ir.MessageQuantification(ir.Quantifier.FORALL) | ir.LeaderQuantification(ir.Quantifier.FORALL) if (
+            isinstance(expression, sort)
         ):
-            later = expression.later if isinstance(expression, MessageQuantification) else None
+            later = expression.later if isinstance(expression, ir.MessageQuantification) else None
             return later is None and free(expression.body)
         case _:
             return False
 
 
-def _inline(expression: Expression, module: TlaModule) -> Expression:
+def _inline(expression: ir.Expression, module: TlaModule) -> ir.Expression:
     return inline_definitions(expression, module.instance.protocol)
 
 
@@ -398,20 +386,20 @@ def _up_of_leader(module: TlaModule) -> frozenset[str]:
     return frozenset(up for kind, up in module.known.up.items() if leader is not None and kind == leader.kind)
 
 
-def _read_by(expression: Expression, module: TlaModule) -> Iterator[str]:
+def _read_by(expression: ir.Expression, module: TlaModule) -> Iterator[str]:
     known, protocol = module.known, module.instance.protocol
     for part in walk(_inline(expression, module)):
         match part:
-            case Read(process, variable) if isinstance(process.type, ProcessType):
+            case ir.Read(process, variable) if isinstance(process.type, ProcessType):
                 yield known.variables[process.type.kind, variable]
-            case IsArmed(process, timer) if isinstance(process.type, ProcessType):
+            case ir.IsArmed(process, timer) if isinstance(process.type, ProcessType):
                 yield known.armed[process.type.kind, timer]
-            case IsUp(process) if isinstance(process.type, ProcessType) and process.type.kind in known.up:
+            case ir.IsUp(process) if isinstance(process.type, ProcessType) and process.type.kind in known.up:
                 yield known.up[process.type.kind]
-            case MessageQuantification():
+            case ir.MessageQuantification():
                 message = protocol.message(part.message)
                 yield module.messages or module.links[message.sender, message.receiver]
-            case LeaderQuantification():
+            case ir.LeaderQuantification():
                 yield module.led
             case _:
                 pass

@@ -33,41 +33,11 @@ from oneleader.modelcheck.analysis.partial_eval import SELF, UNKNOWN, KnownScope
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.semantics.renaming import begin_alike, rename_packet, rename_values
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comparison,
-    Conditional,
-    Expression,
-    For,
-    Handler,
-    If,
-    Let,
-    MessageQuantification,
-    OnInput,
-    OnMessage,
-    OnStart,
-    Operator,
-    Pass,
-    Property,
-    Protocol,
-    Read,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Variable,
-    Wait,
-)
 from oneleader.spec.protocol import Local as Parameter
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -141,9 +111,9 @@ def find_dead_messages(
     return tuple(results)
 
 
-def observes_network(claims: tuple[Property, ...]) -> bool:
+def observes_network(claims: tuple[ir.Property, ...]) -> bool:
     """Return whether a property quantifies over in-flight messages, and can therefore observe a dead one."""
-    return any(isinstance(part, MessageQuantification) for part in walk_nodes(claims))
+    return any(isinstance(part, ir.MessageQuantification) for part in walk_nodes(claims))
 
 
 def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool) -> DeadMessages:
@@ -209,7 +179,7 @@ def _check_universe_size(model: Model, kind: str, above: frozenset[Place], unica
         raise BudgetExceededError(f"one process can receive {total:,} different messages, which is too many to analyse")
 
 
-def _domain(model: Model, kind: str, variable: Variable, above: frozenset[Place]) -> tuple[Value, ...]:
+def _domain(model: Model, kind: str, variable: ir.Variable, above: frozenset[Place]) -> tuple[Value, ...]:
     """Return the values of a variable under the model's bounds."""
     cap = model.caps.variables.get((kind, variable.name), 0)
     return (*_values(model, variable.type, cap), *((UnknownAbove(cap),) if (kind, variable.name) in above else ()))
@@ -289,9 +259,11 @@ class _ReceiverAnalysis:
         self.first = Name(kind, 0)
         self.unchanged = {name: Placeholder(position) for position, name in enumerate((*self.variables, SELF))}
         handlers = [handler for handler in model.protocol.handlers if handler.kind == kind]
-        self.starting = self._memoize_handlers([(item, ()) for item in handlers if isinstance(item.event, OnStart)])
+        self.starting = self._memoize_handlers([(item, ()) for item in handlers if isinstance(item.event, ir.OnStart)])
         self.own = [
-            self._memoize_local_event(item) for item in handlers if not isinstance(item.event, OnMessage | OnStart)
+            self._memoize_local_event(item)
+            for item in handlers
+            if not isinstance(item.event, ir.OnMessage | ir.OnStart)
         ]
         self.receiving = {m.name: self._memoize_message(m.name) for m in model.protocol.messages if m.receiver == kind}
 
@@ -356,12 +328,12 @@ class _ReceiverAnalysis:
             [(handler, (*on.parameters, on.sender)) for handler, on in self.model.receivers[message]]
         )
 
-    def _memoize_local_event(self, handler: Handler) -> tuple[Handling, list[Local]]:
+    def _memoize_local_event(self, handler: ir.Handler) -> tuple[Handling, list[Local]]:
         """Return the memoized handler of a timeout, action or input, and all its argument tuples.
 
         Raises BudgetExceededError.
         """
-        parameters = handler.event.parameters if isinstance(handler.event, OnInput) else ()
+        parameters = handler.event.parameters if isinstance(handler.event, ir.OnInput) else ()
         self.effort.spend(prod(count_of(p.type, self.model.size) for p in parameters))
         all_arguments = list(product(*(enumerate_values(self.model, p.type) for p in parameters)))
         return self._memoize_handlers([(handler, parameters)]), all_arguments
@@ -388,7 +360,7 @@ class _ReceiverAnalysis:
         for change in handled.changes:
             yield from product(*((old,) if new is None else new for old, new in zip(local, change, strict=True)))
 
-    def _memoize_handlers(self, candidates: list[tuple[Handler, tuple[Parameter, ...]]]) -> Handling:
+    def _memoize_handlers(self, candidates: list[tuple[ir.Handler, tuple[Parameter, ...]]]) -> Handling:
         start = len(self.unchanged)
         bound = [
             (handler, {item.identity: Placeholder(position) for position, item in enumerate(parameters, start)})
@@ -396,7 +368,7 @@ class _ReceiverAnalysis:
         ]
         return MemoizedFunction(partial(self._handle, bound))
 
-    def _handle(self, candidates: list[tuple[Handler, dict[int, Placeholder]]], look: Look) -> _Effect:
+    def _handle(self, candidates: list[tuple[ir.Handler, dict[int, Placeholder]]], look: Look) -> _Effect:
         effort = Budget(self.effort.left, self.effort.until)
         reacts, changes = False, set()
         for handler, arguments in candidates:
@@ -417,7 +389,7 @@ class _ReceiverAnalysis:
 def _find_unicast_messages(protocol: Protocol) -> frozenset[str]:
     """Return the messages that appear in a `send`. Unlike broadcasts, these can reach their own sender."""
     bodies = (*(handler.body for handler in protocol.handlers), *(item.body for item in protocol.procedures))
-    return frozenset(part.message for part in walk_nodes(bodies) if isinstance(part, Send))
+    return frozenset(part.message for part in walk_nodes(bodies) if isinstance(part, ir.Send))
 
 
 # Abstract execution of handlers --------------------------------------------------------------------------------------
@@ -469,16 +441,16 @@ class _AbstractRun(NamedTuple):
         return tuple(choices)
 
 
-def _run_block(statements: tuple[Statement, ...], runs: list[_AbstractRun]) -> list[_AbstractRun]:
+def _run_block(statements: tuple[ir.Statement, ...], runs: list[_AbstractRun]) -> list[_AbstractRun]:
     for statement in statements:
         runs = [after for run in runs for after in _run_statement(statement, run)]
     return runs
 
 
-def _run_statement(statement: Statement, run: _AbstractRun) -> list[_AbstractRun]:
+def _run_statement(statement: ir.Statement, run: _AbstractRun) -> list[_AbstractRun]:
     run.effort.spend()
     match statement:
-        case If(arms):
+        case ir.If(arms):
             ends: list[_AbstractRun] = []
             for arm in arms:
                 truth = True if arm.condition is None else evaluate_partially(arm.condition, run.scope())
@@ -487,51 +459,51 @@ def _run_statement(statement: Statement, run: _AbstractRun) -> list[_AbstractRun
                 if truth is True:
                     return ends
             return [*ends, run]
-        case Let(local, value):
+        case ir.Let(local, value):
             return [run._replace(locals={**run.locals, local.identity: evaluate_partially(value, run.scope())})]
-        case Choose(local):
+        case ir.Choose(local):
             return [run._replace(locals={**run.locals, local.identity: UNKNOWN})]
-        case For(variable, _, body):
+        case ir.For(variable, _, body):
             # The body can change only maps, which are unknown anyway. All that matters is whether it runs.
             once = _run_block(body, [run._replace(locals={**run.locals, variable.identity: UNKNOWN})])
             return [run, *once]
-        case Call(name, arguments):
+        case ir.Call(name, arguments):
             procedure = run.receiver.model.protocol.procedure(name)
             bound = {
                 p.identity: evaluate_partially(a, run.scope())
                 for p, a in zip(procedure.parameters, arguments, strict=True)
             }
             return _run_block(procedure.body, [run.mark_covered()._replace(locals={**run.locals, **bound})])
-        case Assign(variable, None, value) if variable in run.values:
+        case ir.Assign(variable, None, value) if variable in run.values:
             new = evaluate_partially(value, run.scope())
             # Avoid reading the old value unless it matters, so that the memoized result applies to more states.
             if (not run.done or new is UNKNOWN or isinstance(new, UnknownAbove)) and _stays(variable, value, run):
                 return [run.mark_covered()]
             return [run._replace(values={**run.values, variable: new}, done=True)]
-        case Reset(timer) if (run.receiver.kind.name, timer) in run.receiver.always_armed:
+        case ir.Reset(timer) if (run.receiver.kind.name, timer) in run.receiver.always_armed:
             return [run.mark_covered()]
-        case Assign() | Send() | Broadcast() | Reset() | Stop():
+        case ir.Assign() | ir.Send() | ir.Broadcast() | ir.Reset() | ir.Stop():
             return [run.mark_done()]
-        case Pass() | Assert() | Unreachable():
+        case ir.Pass() | ir.Assert() | ir.Unreachable():
             return [run.mark_covered()]
-        case Wait():
+        case ir.Wait():
             return [run.mark_done()]  # It blocks the messages behind it.
         case _:
             assert_never(statement)
 
 
-def _stays(variable: str, value: Expression, run: _AbstractRun) -> bool:
+def _stays(variable: str, value: ir.Expression, run: _AbstractRun) -> bool:
     """Return whether assigning `value` certainly leaves a variable unchanged."""
     match value:
-        case Read(_, name) if name == variable:
+        case ir.Read(_, name) if name == variable:
             return True
-        case Conditional(condition, yes, no):
+        case ir.Conditional(condition, yes, no):
             truth = evaluate_partially(condition, run.scope())
             return (truth is False or _stays(variable, yes, run)) and (truth is True or _stays(variable, no, run))
-        case (Arithmetic(Operator.MAXIMUM, Read(_, name) as mine, other)) | (
-            Arithmetic(Operator.MAXIMUM, other, Read(_, name) as mine)
+        case (ir.Arithmetic(ir.Operator.MAXIMUM, ir.Read(_, name) as mine, other)) | (
+            ir.Arithmetic(ir.Operator.MAXIMUM, other, ir.Read(_, name) as mine)
         ) if name == variable:
-            return evaluate_partially(Compare(Comparison.LESS_EQUAL, other, mine), run.scope()) is True
+            return evaluate_partially(ir.Compare(ir.Comparison.LESS_EQUAL, other, mine), run.scope()) is True
         case _:
             result = evaluate_partially(value, run.scope())
             return (

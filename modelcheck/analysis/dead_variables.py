@@ -19,45 +19,14 @@ from typing import assert_never
 
 from oneleader.modelcheck.analysis.budget import DEFAULT_BUDGET_STEPS, Budget
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.definitions import children
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import (
-    Apply,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Expression,
-    For,
-    If,
-    Let,
-    Logical,
-    Not,
-    OneOf,
-    OnStart,
-    OnTimeout,
-    Pass,
-    ProcessKind,
-    Protocol,
-    Read,
-    Reset,
-    Self,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Variable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BoolType, EnumType, Value
 
 Values = frozenset[Value]
@@ -93,7 +62,7 @@ class _Query:
     """The subject of one analysis. `watched` is a variable, or a timer if `timer` is true. `control` may be empty."""
 
     protocol: Protocol
-    kind: ProcessKind
+    kind: ir.ProcessKind
     watched: str
     control: str
     effort: Budget
@@ -131,7 +100,7 @@ def clock_variables(protocol: Protocol) -> frozenset[tuple[str, str]]:
     return frozenset((kind.name, name) for kind in protocol.kinds for name in hidden_variables(kind))
 
 
-def _find_control_variables(protocol: Protocol, kind: ProcessKind) -> list[Variable]:
+def _find_control_variables(protocol: Protocol, kind: ir.ProcessKind) -> list[ir.Variable]:
     clocks = clock_variables(protocol)
     small = (variable for variable in kind.variables if isinstance(variable.type, EnumType | BoolType))
     return [variable for variable in small if (kind.name, variable.name) not in clocks]
@@ -146,7 +115,9 @@ def find_always_armed_timers(model: Model, until: float = math.inf) -> frozenset
     effort = Budget(DEFAULT_BUDGET_STEPS, until)
     timers = set()
     for kind in model.protocol.kinds:
-        stopped = {part.timer for part in walk_nodes(list_bodies(model.protocol, kind.name)) if isinstance(part, Stop)}
+        stopped = {
+            part.timer for part in walk_nodes(list_bodies(model.protocol, kind.name)) if isinstance(part, ir.Stop)
+        }
         for timer in kind.timers:
             if timer.name not in stopped and _is_always_armed(model, kind, timer.name, effort):
                 timers.add((kind.name, timer.name))
@@ -156,11 +127,13 @@ def find_always_armed_timers(model: Model, until: float = math.inf) -> frozenset
 # The two fixpoints ---------------------------------------------------------------------------------------------------
 
 
-def _domain(variable: Variable) -> Values:
+def _domain(variable: ir.Variable) -> Values:
     return frozenset(variable.type.values) if isinstance(variable.type, EnumType) else frozenset((False, True))
 
 
-def _find_dead_values(model: Model, kind: ProcessKind, variable: Variable, control: Variable, effort: Budget) -> Values:
+def _find_dead_values(
+    model: Model, kind: ir.ProcessKind, variable: ir.Variable, control: ir.Variable, effort: Budget
+) -> Values:
     query = _Query(model.protocol, kind, variable.name, control.name, effort)
     dead = _domain(control)
     while dead:
@@ -171,7 +144,9 @@ def _find_dead_values(model: Model, kind: ProcessKind, variable: Variable, contr
     return dead
 
 
-def _stays_dead(model: Model, query: _Query, variable: Variable, control: Variable, value: Value, dead: Values) -> bool:
+def _stays_dead(
+    model: Model, query: _Query, variable: ir.Variable, control: ir.Variable, value: Value, dead: Values
+) -> bool:
     """Return whether no step from control value `value` reads the stale variable or leaves `dead` with it stale."""
     before = _AbstractState(frozenset((value,)), True)
     try:
@@ -190,14 +165,14 @@ def list_restart_kinds(model: Model) -> list[bool]:
     return [forgets is StateLoss.DISK for forgets in StateLoss if forgets in find_state_losses(model.faults)]
 
 
-def _is_always_armed(model: Model, kind: ProcessKind, timer: str, effort: Budget) -> bool:
+def _is_always_armed(model: Model, kind: ir.ProcessKind, timer: str, effort: Budget) -> bool:
     controls = _find_control_variables(model.protocol, kind)
     choices: list[tuple[str, Values]] = [(c.name, _domain(c)) for c in controls] or [("", frozenset((None,)))]
     for control, values in choices:
         query = _Query(model.protocol, kind, timer, control, effort, timer=True)
         unarmed = _AbstractState(values, True)
         started = list(_run_start(query, unarmed))
-        has_start = any(h.kind == kind.name and isinstance(h.event, OnStart) for h in model.protocol.handlers)
+        has_start = any(h.kind == kind.name and isinstance(h.event, ir.OnStart) for h in model.protocol.handlers)
         fired = list(_run_timeout(query, unarmed, timer))
         if has_start and not any(end.stale for end in (*started, *fired)):
             return True
@@ -215,9 +190,9 @@ def _find_observed(protocol: Protocol) -> set[tuple[str, str]]:
     variables: set[tuple[str, str]] = set()
     while roots:
         for part in walk_nodes(roots.pop()):
-            if isinstance(part, Read):
+            if isinstance(part, ir.Read):
                 variables.add((getattr(part.process.type, "kind", ""), part.variable))
-            if isinstance(part, Apply):
+            if isinstance(part, ir.Apply):
                 roots.append(protocol.definition(part.definition).body)
     return variables
 
@@ -227,14 +202,14 @@ def _find_observed(protocol: Protocol) -> set[tuple[str, str]]:
 
 def _run_handlers(query: _Query, before: _AbstractState) -> Iterator[_AbstractState]:
     for handler in query.protocol.handlers:
-        if handler.kind == query.kind.name and not isinstance(handler.event, OnStart):
+        if handler.kind == query.kind.name and not isinstance(handler.event, ir.OnStart):
             entered, _ = _decide(handler.guard, before, query)
             if entered:
                 yield from _run_block(handler.body, {_AbstractState(entered, before.stale)}, query)
 
 
 def _run_start(query: _Query, before: _AbstractState) -> Iterator[_AbstractState]:
-    handlers = [h for h in query.protocol.handlers if h.kind == query.kind.name and isinstance(h.event, OnStart)]
+    handlers = [h for h in query.protocol.handlers if h.kind == query.kind.name and isinstance(h.event, ir.OnStart)]
     if not handlers:
         yield before
     for handler in handlers:
@@ -245,7 +220,7 @@ def _run_timeout(query: _Query, before: _AbstractState, timer: str) -> Iterator[
     """Yield the abstract states after a timer fires. If no guard holds, the timer stays disarmed."""
     control = before.control
     for handler in query.protocol.handlers:
-        if handler.kind == query.kind.name and handler.event == OnTimeout(timer):
+        if handler.kind == query.kind.name and handler.event == ir.OnTimeout(timer):
             entered, control = _decide(handler.guard, _AbstractState(control, before.stale), query)
             if entered:
                 yield from _run_block(handler.body, {_AbstractState(entered, before.stale)}, query)
@@ -254,16 +229,16 @@ def _run_timeout(query: _Query, before: _AbstractState, timer: str) -> Iterator[
     yield _AbstractState(control, before.stale)
 
 
-def _run_block(statements: tuple[Statement, ...], states: set[_AbstractState], query: _Query) -> set[_AbstractState]:
+def _run_block(statements: tuple[ir.Statement, ...], states: set[_AbstractState], query: _Query) -> set[_AbstractState]:
     for statement in statements:
         states = {after for state in states for after in _run_statement(statement, state, query)}
     return states
 
 
-def _run_statement(statement: Statement, state: _AbstractState, query: _Query) -> set[_AbstractState]:
+def _run_statement(statement: ir.Statement, state: _AbstractState, query: _Query) -> set[_AbstractState]:
     query.effort.spend()
     match statement:
-        case If(arms):
+        case ir.If(arms):
             ends: set[_AbstractState] = set()
             control = state.control
             for arm in arms:
@@ -273,17 +248,17 @@ def _run_statement(statement: Statement, state: _AbstractState, query: _Query) -
                 if not control:
                     return ends
             return ends | {_AbstractState(control, state.stale)}
-        case For(_, domain, body):
+        case ir.For(_, domain, body):
             _read(domain, state, query)
             states = {state}
             while (more := states | _run_block(body, states, query)) != states:
                 states = more
             return states
-        case Call(procedure, arguments):
+        case ir.Call(procedure, arguments):
             for argument in arguments:
                 _read(argument, state, query)
             return _run_block(query.protocol.procedure(procedure).body, {state}, query)
-        case Assign(variable, key, value):
+        case ir.Assign(variable, key, value):
             for part in (key, value):
                 if part is not None:
                     _read(part, state, query)
@@ -292,30 +267,30 @@ def _run_statement(statement: Statement, state: _AbstractState, query: _Query) -
             if variable == query.watched and key is None and not query.timer:
                 return {_AbstractState(state.control, False)}
             return {state}
-        case Reset(timer):
+        case ir.Reset(timer):
             return {_AbstractState(state.control, False)} if query.timer and timer == query.watched else {state}
-        case Send(_, arguments, receiver):
+        case ir.Send(_, arguments, receiver):
             for part in (*arguments, receiver):
                 _read(part, state, query)
-        case Broadcast(_, arguments):
+        case ir.Broadcast(_, arguments):
             for part in arguments:
                 _read(part, state, query)
-        case Let(_, value) | Choose(_, value):
+        case ir.Let(_, value) | ir.Choose(_, value):
             _read(value, state, query)
-        case Assert(condition):
+        case ir.Assert(condition):
             _read(condition, state, query)
-        case Unreachable():
+        case ir.Unreachable():
             return set()
-        case Stop() | Pass() | Wait():
+        case ir.Stop() | ir.Pass() | ir.Wait():
             pass
         case _:
             assert_never(statement)
     return {state}
 
 
-def _values_after_assignment(value: Expression, query: _Query) -> Values:
+def _values_after_assignment(value: ir.Expression, query: _Query) -> Values:
     """Return the possible values of the control variable after it is assigned `value`."""
-    if isinstance(value, Constant):
+    if isinstance(value, ir.Constant):
         return frozenset((value.value,))
     return _domain(query.kind.variable(query.control))
 
@@ -323,7 +298,7 @@ def _values_after_assignment(value: Expression, query: _Query) -> Values:
 # Conditions ----------------------------------------------------------------------------------------------------------
 
 
-def _decide(condition: Expression | None, state: _AbstractState, query: _Query) -> tuple[Values, Values]:
+def _decide(condition: ir.Expression | None, state: _AbstractState, query: _Query) -> tuple[Values, Values]:
     """Return the control values for which a condition may be true, and those for which it may be false."""
     query.effort.spend()
     none: Values = frozenset()
@@ -332,34 +307,34 @@ def _decide(condition: Expression | None, state: _AbstractState, query: _Query) 
     match condition:
         case None:
             return state.control, none
-        case Not(operand):
+        case ir.Not(operand):
             yes, no = _decide(operand, state, query)
             return no, yes
-        case Logical(connective, left, right):
+        case ir.Logical(connective, left, right):
             yes, no = _decide(left, state, query)
-            if connective is Connective.AND:
+            if connective is ir.Connective.AND:
                 both, not_right = _decide(right, _AbstractState(yes, state.stale), query)
                 return both, no | not_right
-            if connective is Connective.IMPLIES:
+            if connective is ir.Connective.IMPLIES:
                 yes, no = no, yes
             right_too, neither = _decide(right, _AbstractState(no, state.stale), query)
             return yes | right_too, neither
-        case Compare(comparison, Read(Self(), variable), Constant(value)) if variable == query.control:
+        case ir.Compare(comparison, ir.Read(ir.Self(), variable), ir.Constant(value)) if variable == query.control:
             same = state.control & {value}
-            if comparison is Comparison.EQUAL:
+            if comparison is ir.Comparison.EQUAL:
                 return same, state.control - same
-            if comparison is Comparison.DIFFERENT:
+            if comparison is ir.Comparison.DIFFERENT:
                 return state.control - same, same
-        case OneOf(Read(Self(), variable), alternatives) if variable == query.control and all(
-            isinstance(a, Constant) for a in alternatives
+        case ir.OneOf(ir.Read(ir.Self(), variable), alternatives) if variable == query.control and all(
+            isinstance(a, ir.Constant) for a in alternatives
         ):
-            same = state.control & {a.value for a in alternatives if isinstance(a, Constant)}
+            same = state.control & {a.value for a in alternatives if isinstance(a, ir.Constant)}
             return same, state.control - same
-        case Read(Self(), variable) if variable == query.control:
+        case ir.Read(ir.Self(), variable) if variable == query.control:
             return state.control & {True}, state.control & {False}
-        case Constant(value):
+        case ir.Constant(value):
             return (state.control, none) if value else (none, state.control)
-        case Apply(name, _, arguments):
+        case ir.Apply(name, _, arguments):
             for argument in arguments:
                 _read(argument, state, query)
             return _decide(query.protocol.definition(name).body, state, query)
@@ -369,14 +344,14 @@ def _decide(condition: Expression | None, state: _AbstractState, query: _Query) 
     return state.control, state.control
 
 
-def _read(expression: Expression, state: _AbstractState, query: _Query) -> None:
+def _read(expression: ir.Expression, state: _AbstractState, query: _Query) -> None:
     """Raise _StaleReadError if the expression may read the old value of the watched variable."""
     if not state.stale or query.timer:
         return
     query.effort.spend()
-    if isinstance(expression, Read) and expression.variable == query.watched:
+    if isinstance(expression, ir.Read) and expression.variable == query.watched:
         raise _StaleReadError
-    if isinstance(expression, Apply):
+    if isinstance(expression, ir.Apply):
         _read(query.protocol.definition(expression.definition).body, state, query)
     for child in children(expression):
         _read(child, state, query)

@@ -11,34 +11,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.instance import Caps
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
-from oneleader.spec.protocol import (
-    Apply,
-    Assert,
-    Assign,
-    Bound,
-    Broadcast,
-    Call,
-    Choose,
-    Expression,
-    For,
-    If,
-    Let,
-    Local,
-    OnMessage,
-    Pass,
-    Protocol,
-    Read,
-    Reset,
-    Send,
-    Size,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import IntType, NatType, Type, find_numeric_type
 
 MAX_ROUNDS = 64
@@ -73,7 +50,7 @@ class _Ranges:
         return max((high for _, high in known), default=0)
 
 
-def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[Bound, ...]) -> Caps:
+def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bound, ...]) -> Caps:
     """Return the largest value of every `nat` under the bounds of a check.
 
     Raises:
@@ -116,7 +93,7 @@ def _all_arguments(ranges: _Ranges) -> Iterator[tuple[tuple[str, int], Interval]
                 yield (message.name, position), ranges.arguments.get((message.name, position), (0, 0))
 
 
-def _check_initial_values(protocol: Protocol, bounds: tuple[Bound, ...]) -> Iterator[Diagnostic]:
+def _check_initial_values(protocol: Protocol, bounds: tuple[ir.Bound, ...]) -> Iterator[Diagnostic]:
     for bound in bounds:
         variable = protocol.kind(bound.kind).variable(bound.variable)
         if variable.initial is not None and variable.initial > bound.limit:
@@ -168,7 +145,7 @@ def _report_unbounded(ranges: _Ranges) -> Iterator[Diagnostic]:
 
 def _widen_once(ranges: _Ranges) -> None:
     for handler in ranges.protocol.handlers:
-        if isinstance(handler.event, OnMessage):
+        if isinstance(handler.event, ir.OnMessage):
             for position, parameter in enumerate(handler.event.parameters):
                 if find_numeric_type(parameter.type) is not None:
                     known = ranges.arguments.get((handler.event.message, position))
@@ -179,34 +156,34 @@ def _widen_once(ranges: _Ranges) -> None:
         _widen_statements(procedure.body, procedure.kind, ranges)
 
 
-def _widen_statements(statements: tuple[Statement, ...], kind: str, ranges: _Ranges) -> None:
+def _widen_statements(statements: tuple[ir.Statement, ...], kind: str, ranges: _Ranges) -> None:
     for statement in statements:
         match statement:
-            case If():
+            case ir.If():
                 for arm in statement.arms:
                     _widen_statements(arm.body, kind, ranges)
-            case For():
+            case ir.For():
                 _widen_statements(statement.body, kind, ranges)
-            case Assign():
+            case ir.Assign():
                 place = (kind, statement.variable)
                 if place in ranges.variables and find_numeric_type(statement.value.type) is not None:
                     _widen_variable(place, _interval_in(statement.value, kind, ranges), ranges)
-            case Let():
+            case ir.Let():
                 if find_numeric_type(statement.value.type) is not None:
                     _widen_computed(statement.local, _interval_in(statement.value, kind, ranges), ranges)
-            case Call():
+            case ir.Call():
                 parameters = ranges.protocol.procedure(statement.procedure).parameters
                 for parameter, argument in zip(parameters, statement.arguments, strict=True):
                     if find_numeric_type(parameter.type) is not None:
                         _widen_local(parameter, _interval_in(argument, kind, ranges), ranges)
-            case Send() | Broadcast():
+            case ir.Send() | ir.Broadcast():
                 for position, argument in enumerate(statement.arguments):
                     if (
                         find_numeric_type(ranges.protocol.message(statement.message).parameters[position][1])
                         is not None
                     ):
                         _widen_argument((statement.message, position), _interval_in(argument, kind, ranges), ranges)
-            case Reset() | Stop() | Pass() | Assert() | Unreachable() | Wait() | Choose():
+            case ir.Reset() | ir.Stop() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:
                 assert_never(statement)
@@ -234,7 +211,7 @@ def _widen_argument(place: tuple[str, int], interval: Interval, ranges: _Ranges)
         ranges.grown.add(("argument", *place))
 
 
-def _widen_local(local: Local, interval: Interval, ranges: _Ranges) -> None:
+def _widen_local(local: ir.Local, interval: Interval, ranges: _Ranges) -> None:
     low, high = _clip_to_type(interval, find_numeric_type(local.type))
     old = ranges.locals.get(local.identity, (low, high))
     new = hull(old, (low, high))
@@ -243,7 +220,7 @@ def _widen_local(local: Local, interval: Interval, ranges: _Ranges) -> None:
         ranges.grown.add(("local", local.identity))
 
 
-def _widen_computed(local: Local, interval: Interval, ranges: _Ranges) -> None:
+def _widen_computed(local: ir.Local, interval: Interval, ranges: _Ranges) -> None:
     old = ranges.computed.get(local.identity)
     new = interval if old is None else hull(old, interval)
     if new != old:
@@ -260,17 +237,17 @@ class _IntervalScope:
     given: dict[int, Interval] = field(default_factory=dict)
     """The intervals of the arguments of definitions. Like `let` bindings, they can exceed their types."""
 
-    def local(self, local: Local) -> Interval:
+    def local(self, local: ir.Local) -> Interval:
         if local.identity in self.given:
             return self.given[local.identity]
         if local.identity in self.ranges.computed:
             return self.ranges.computed[local.identity]
         return _apply_declared_range(self.ranges.locals.get(local.identity, ZERO_INTERVAL), local.type)
 
-    def variable(self, read: Read) -> Interval:
+    def variable(self, read: ir.Read) -> Interval:
         return self.ranges.variables.get((getattr(read.process.type, "kind", self.kind), read.variable), ZERO_INTERVAL)
 
-    def call_interval(self, definition: Apply) -> Interval:
+    def call_interval(self, definition: ir.Apply) -> Interval:
         defined = self.ranges.protocol.definition(definition.definition)
         given = {
             parameter.identity: interval_of(argument, self)
@@ -279,11 +256,11 @@ class _IntervalScope:
         }
         return interval_of(defined.body, replace(self, given=self.given | given))
 
-    def max_size(self, of: Size) -> int:
+    def max_size(self, of: ir.Size) -> int:
         return max(self.ranges.sizes)
 
 
-def _interval_in(expression: Expression, kind: str, ranges: _Ranges) -> Interval:
+def _interval_in(expression: ir.Expression, kind: str, ranges: _Ranges) -> Interval:
     return interval_of(expression, _IntervalScope(kind, ranges))
 
 

@@ -11,41 +11,8 @@ from typing import Final, NamedTuple, assert_never
 
 from oneleader.modelcheck.semantics.evaluate import apply_operator, compare
 from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import Value
 
 
@@ -75,74 +42,80 @@ class KnownScope(NamedTuple):
     locals: Mapping[int, Value]
 
 
-def evaluate_partially(expression: Expression, scope: KnownScope) -> Value:
+def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
     """Return the value of an expression in a handler, or `UNKNOWN`."""
 
-    def of(part: Expression) -> Value:
+    def of(part: ir.Expression) -> Value:
         return evaluate_partially(part, scope)
 
     match expression:
-        case Constant():
+        case ir.Constant():
             return expression.value
-        case Local():
+        case ir.Local():
             return scope.locals.get(expression.identity, UNKNOWN)
-        case Self():
+        case ir.Self():
             return scope.values.get(SELF, scope.me.number)
-        case Read():
+        case ir.Read():
             return scope.values.get(expression.variable, UNKNOWN)
-        case Not():
+        case ir.Not():
             operand = of(expression.operand)
             return UNKNOWN if operand is UNKNOWN else not operand
-        case Logical():
+        case ir.Logical():
             return _eval_connective(expression, scope)
-        case Compare():
+        case ir.Compare():
             left, right = of(expression.left), of(expression.right)
             return UNKNOWN if UNKNOWN in (left, right) else _eval_compare(expression.comparison, left, right)
-        case Arithmetic():
+        case ir.Arithmetic():
             left, right = of(expression.left), of(expression.right)
             return UNKNOWN if UNKNOWN in (left, right) else _eval_arithmetic(expression.operator, left, right)
-        case OneOf():
+        case ir.OneOf():
             value = of(expression.value)
             alternatives = [of(alternative) for alternative in expression.alternatives]
             equal = [
-                UNKNOWN if UNKNOWN in (value, a) else _eval_compare(Comparison.EQUAL, value, a) for a in alternatives
+                UNKNOWN if UNKNOWN in (value, a) else _eval_compare(ir.Comparison.EQUAL, value, a) for a in alternatives
             ]
             if True in equal:
                 return True
             return UNKNOWN if UNKNOWN in (value, *equal) else False
-        case Everyone():
+        case ir.Everyone():
             return frozenset(range(scope.model.size(expression.type.of.kind)))
-        case Size():
+        case ir.Size():
             members = of(expression.set)
             return UNKNOWN if members is UNKNOWN else len(members)
-        case Conditional():
+        case ir.Conditional():
             condition = of(expression.condition)
             if condition is UNKNOWN:
                 yes, no = of(expression.yes), of(expression.no)
                 return yes if yes is not UNKNOWN and no is not UNKNOWN and yes == no else UNKNOWN
             return of(expression.yes) if condition else of(expression.no)
-        case Neighbour():
+        case ir.Neighbour():
             process = of(expression.process)
             size = scope.model.size(expression.type.kind)
             return UNKNOWN if process is UNKNOWN else (process + expression.offset) % size
-        case Entry():
+        case ir.Entry():
             entries, key = of(expression.map), of(expression.key)
             return UNKNOWN if UNKNOWN in (entries, key) else entries[key]
-        case Apply():
+        case ir.Apply():
             definition = scope.model.protocol.definition(expression.definition)
             arguments = {p.identity: of(a) for p, a in zip(definition.parameters, expression.arguments, strict=True)}
             return evaluate_partially(definition.body, scope._replace(locals=arguments))
-        case Member() | Subset() | SetOf() | Comprehension() | SetOperation() | Quantification():
+        case ir.Member() | ir.Subset() | ir.SetOf() | ir.Comprehension() | ir.SetOperation() | ir.Quantification():
             return UNKNOWN  # A handler's control flow rarely depends on sets alone.
         case (
-            IsArmed() | IsUp() | ElapsedTicks() | IsPaused() | Next() | MessageQuantification() | LeaderQuantification()
+            ir.IsArmed()
+            | ir.IsUp()
+            | ir.ElapsedTicks()
+            | ir.IsPaused()
+            | ir.Next()
+            | ir.MessageQuantification()
+            | ir.LeaderQuantification()
         ):
             return UNKNOWN  # These occur only in properties.
         case _:
             assert_never(expression)
 
 
-def _eval_compare(comparison: Comparison, left: Value, right: Value) -> Value:
+def _eval_compare(comparison: ir.Comparison, left: Value, right: Value) -> Value:
     """Compare two values. A comparison with `UnknownAbove` is decided only if the other number is at most its limit."""
     if isinstance(left, UnknownAbove) and not isinstance(right, UnknownAbove) and right <= left.limit:
         return compare(comparison, left.limit + 1, right)
@@ -155,24 +128,24 @@ def _eval_compare(comparison: Comparison, left: Value, right: Value) -> Value:
     )
 
 
-def _eval_arithmetic(operator: Operator, left: Value, right: Value) -> Value:
+def _eval_arithmetic(operator: ir.Operator, left: Value, right: Value) -> Value:
     match left, right:
         case (UnknownAbove() as above, other) | (other, UnknownAbove() as above):
             least = above.limit + 1 if isinstance(other, UnknownAbove) else other
-            if operator is Operator.MAXIMUM or (operator is Operator.PLUS and least >= 0):
+            if operator is ir.Operator.MAXIMUM or (operator is ir.Operator.PLUS and least >= 0):
                 return above
-            if operator is Operator.MINIMUM:
+            if operator is ir.Operator.MINIMUM:
                 return other if isinstance(other, UnknownAbove) or other <= above.limit else above
             return UNKNOWN
         case _:
             return apply_operator(operator, left, right)
 
 
-def _eval_connective(expression: Logical, scope: KnownScope) -> Value:
+def _eval_connective(expression: ir.Logical, scope: KnownScope) -> Value:
     left = evaluate_partially(expression.left, scope)
-    if expression.connective is Connective.IMPLIES:
+    if expression.connective is ir.Connective.IMPLIES:
         left = UNKNOWN if left is UNKNOWN else not left
-    dominant = expression.connective is not Connective.AND  # The operand value that decides the result.
+    dominant = expression.connective is not ir.Connective.AND  # The operand value that decides the result.
     if left is dominant:
         return dominant
     right = evaluate_partially(expression.right, scope)

@@ -12,29 +12,8 @@ from typing import assert_never
 from oneleader.modelcheck.analysis.partial_eval import UNKNOWN, KnownScope, evaluate_partially
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate, kind_of
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Conditional,
-    Connective,
-    Expression,
-    For,
-    If,
-    Let,
-    Logical,
-    Not,
-    Pass,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -74,7 +53,9 @@ class AbstractPath:
     """The largest `nat` that is stored or sent exactly. Larger ones are widened to `UNKNOWN`."""
 
 
-def execute_abstractly(model: Model, statements: tuple[Statement, ...], runs: list[AbstractPath]) -> list[AbstractPath]:
+def execute_abstractly(
+    model: Model, statements: tuple[ir.Statement, ...], runs: list[AbstractPath]
+) -> list[AbstractPath]:
     """Return all possible results of executing `statements` from `runs`. Raises AnalysisLimitError."""
     for statement in statements:
         runs = [after for run in runs for after in _run_statement(model, statement, run)]
@@ -83,9 +64,9 @@ def execute_abstractly(model: Model, statements: tuple[Statement, ...], runs: li
     return runs
 
 
-def _run_statement(model: Model, statement: Statement, run: AbstractPath) -> list[AbstractPath]:
+def _run_statement(model: Model, statement: ir.Statement, run: AbstractPath) -> list[AbstractPath]:
     match statement:
-        case If(arms):
+        case ir.If(arms):
             results: list[AbstractPath] = []
             for arm in arms:
                 truth = True if arm.condition is None else evaluate_if_known(model, arm.condition, run)
@@ -94,38 +75,38 @@ def _run_statement(model: Model, statement: Statement, run: AbstractPath) -> lis
                 if truth is True:
                     return results
             return [*results, run]
-        case Let(local, value):
+        case ir.Let(local, value):
             return [bind_local(run, local.identity, evaluate_if_known(model, value, run))]
-        case For(variable, domain, body):
+        case ir.For(variable, domain, body):
             return _run_for(model, variable.identity, domain, body, run)
-        case Call(name, arguments):
+        case ir.Call(name, arguments):
             procedure = model.procedures[name]
             given = [evaluate_if_known(model, argument, run) for argument in arguments]
             for parameter, value in zip(procedure.parameters, given, strict=True):
                 run = bind_local(run, parameter.identity, value)
             return execute_abstractly(model, procedure.body, [run])
-        case Assign():
+        case ir.Assign():
             return _run_assign(model, statement, run)
-        case Send(message, arguments, receiver):
+        case ir.Send(message, arguments, receiver):
             return [_send_to_all(model, message, arguments, _possible_receivers(model, message, receiver, run), run)]
-        case Broadcast(message, arguments):
+        case ir.Broadcast(message, arguments):
             others = [name for name in _possible_receivers(model, message, None, run) if name != run.me]
             return [_send_to_all(model, message, arguments, others, run)]
-        case Reset(timer) | Stop(timer):
+        case ir.Reset(timer) | ir.Stop(timer):
             position = model.timer_index[run.me.kind, timer]
-            return [replace(run, armed=with_entry(run.armed, position, isinstance(statement, Reset)))]
-        case Assert(condition):
+            return [replace(run, armed=with_entry(run.armed, position, isinstance(statement, ir.Reset)))]
+        case ir.Assert(condition):
             return [] if evaluate_if_known(model, condition, run) is False else [run]
-        case Unreachable():
+        case ir.Unreachable():
             return []
-        case Pass() | Wait() | Choose():
+        case ir.Pass() | ir.Wait() | ir.Choose():
             return [run]
         case _:
             assert_never(statement)
 
 
 def _run_for(
-    model: Model, variable: int, domain: Expression, body: tuple[Statement, ...], run: AbstractPath
+    model: Model, variable: int, domain: ir.Expression, body: tuple[ir.Statement, ...], run: AbstractPath
 ) -> list[AbstractPath]:
     elements = evaluate_if_known(model, domain, run)
     runs = [run]
@@ -138,7 +119,7 @@ def _run_for(
     return runs
 
 
-def _run_assign(model: Model, statement: Assign, run: AbstractPath) -> list[AbstractPath]:
+def _run_assign(model: Model, statement: ir.Assign, run: AbstractPath) -> list[AbstractPath]:
     index = model.variable_index[run.me.kind, statement.variable]
     of = model.kinds[run.me.kind].variables[index].type
     value = evaluate_if_known(model, statement.value, run)
@@ -151,7 +132,7 @@ def _run_assign(model: Model, statement: Assign, run: AbstractPath) -> list[Abst
     return [replace(run, values=with_entry(run.values, index, abstract_numbers(of, value, run.exact_up_to)))]
 
 
-def _update_map(model: Model, of: MapType, statement: Assign, value: Value, run: AbstractPath) -> Value:
+def _update_map(model: Model, of: MapType, statement: ir.Assign, value: Value, run: AbstractPath) -> Value:
     """Return the map with one entry set to `value`, or all entries if the assignment has no key."""
     if value is UNKNOWN:
         return UNKNOWN
@@ -162,7 +143,7 @@ def _update_map(model: Model, of: MapType, statement: Assign, value: Value, run:
     return UNKNOWN if key is UNKNOWN or current is UNKNOWN else with_entry(current, key, value)
 
 
-def _possible_receivers(model: Model, message: str, receiver: Expression | None, run: AbstractPath) -> list[Name]:
+def _possible_receivers(model: Model, message: str, receiver: ir.Expression | None, run: AbstractPath) -> list[Name]:
     """Return the possible receivers, which are all processes of the receiving type if `receiver` is None or unknown."""
     kind = model.messages[message].receiver
     number: Value = UNKNOWN if receiver is None else evaluate_if_known(model, receiver, run)
@@ -172,7 +153,7 @@ def _possible_receivers(model: Model, message: str, receiver: Expression | None,
 
 
 def _send_to_all(
-    model: Model, message: str, arguments: tuple[Expression, ...], receivers: list[Name], run: AbstractPath
+    model: Model, message: str, arguments: tuple[ir.Expression, ...], receivers: list[Name], run: AbstractPath
 ) -> AbstractPath:
     types = [of for _, of in model.messages[message].parameters]
     values = tuple(
@@ -182,7 +163,7 @@ def _send_to_all(
     return replace(run, sent=(*run.sent, *(Packet(message, run.me, receiver, values) for receiver in receivers)))
 
 
-def evaluate_if_known(model: Model, expression: Expression, run: AbstractPath) -> Value:
+def evaluate_if_known(model: Model, expression: ir.Expression, run: AbstractPath) -> Value:
     """Return the value of an expression if it provably does not depend on unknown values, or else `UNKNOWN`."""
     index = model.variable_index
 
@@ -197,14 +178,14 @@ def evaluate_if_known(model: Model, expression: Expression, run: AbstractPath) -
     except KeyError:  # The expression reads an unknown variable or local.
         pass
     match expression:
-        case Not(operand):
+        case ir.Not(operand):
             value = evaluate_if_known(model, operand, run)
             return UNKNOWN if value is UNKNOWN else not value
-        case Logical(connective, left, right):
+        case ir.Logical(connective, left, right):
             return _eval_connective(
                 connective, evaluate_if_known(model, left, run), evaluate_if_known(model, right, run)
             )
-        case Conditional(condition, yes, no):
+        case ir.Conditional(condition, yes, no):
             truth = evaluate_if_known(model, condition, run)
             if truth is not UNKNOWN:
                 return evaluate_if_known(model, yes if truth else no, run)
@@ -231,10 +212,10 @@ def abstract_numbers(of: Type, value: Value, exact_up_to: int) -> Value:
             assert_never(of)
 
 
-def _eval_connective(connective: Connective, left: Value, right: Value) -> Value:
-    if connective is Connective.IMPLIES:
+def _eval_connective(connective: ir.Connective, left: Value, right: Value) -> Value:
+    if connective is ir.Connective.IMPLIES:
         left = UNKNOWN if left is UNKNOWN else not left
-    dominant = connective is not Connective.AND  # The operand value that decides the result.
+    dominant = connective is not ir.Connective.AND  # The operand value that decides the result.
     if left is dominant or right is dominant:
         return dominant
     return UNKNOWN if left is UNKNOWN or right is UNKNOWN else not dominant

@@ -10,24 +10,11 @@ from dataclasses import replace
 from itertools import islice
 
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads, walk_nodes
 from oneleader.spec.own_quorum import is_own_quorum
-from oneleader.spec.protocol import (
-    Apply,
-    Connective,
-    Expression,
-    IsArmed,
-    IsUp,
-    Local,
-    Logical,
-    Not,
-    Protocol,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-)
+from oneleader.spec.protocol import Protocol
 
 Places = frozenset[tuple[str, str]]
 """Variables and timers as (process type, name). The name `up` stands for whether a process is up."""
@@ -76,21 +63,21 @@ def compute_read_set(protocol: Protocol, item: CheckedProperty) -> ReadSet:
 
 def _compute_sight(protocol: Protocol, about: str | None, parts: tuple[object, ...], named: frozenset[int]) -> ReadSet:
     # A definition that is inlined twice binds the same variable twice, possibly to different processes.
-    bound = [part.variable.identity for part in walk_nodes(parts) if isinstance(part, Quantification)]
+    bound = [part.variable.identity for part in walk_nodes(parts) if isinstance(part, ir.Quantification)]
     named = frozenset(identity for identity in named if bound.count(identity) == 1)
     return ReadSet(
         about, frozenset(reads(protocol, parts)), frozenset(_iter_reads_of_others(protocol, parts, named)), len(named)
     )
 
 
-def _iter_witness_variables(part: Expression, *, is_wanted: bool) -> Iterator[int]:
+def _iter_witness_variables(part: ir.Expression, *, is_wanted: bool) -> Iterator[int]:
     """Yield the quantified variables for which one witness suffices to give a condition the value `is_wanted`."""
-    if isinstance(part, Not):
+    if isinstance(part, ir.Not):
         yield from _iter_witness_variables(part.operand, is_wanted=not is_wanted)
-    elif isinstance(part, Logical):
-        yield from _iter_witness_variables(part.left, is_wanted=is_wanted != (part.connective is Connective.IMPLIES))
+    elif isinstance(part, ir.Logical):
+        yield from _iter_witness_variables(part.left, is_wanted=is_wanted != (part.connective is ir.Connective.IMPLIES))
         yield from _iter_witness_variables(part.right, is_wanted=is_wanted)
-    elif isinstance(part, Quantification) and (part.quantifier is Quantifier.EXISTS) == is_wanted:
+    elif isinstance(part, ir.Quantification) and (part.quantifier is ir.Quantifier.EXISTS) == is_wanted:
         yield part.variable.identity
         yield from _iter_witness_variables(part.body, is_wanted=is_wanted)
 
@@ -98,15 +85,17 @@ def _iter_witness_variables(part: Expression, *, is_wanted: bool) -> Iterator[in
 def _iter_reads_of_others(
     protocol: Protocol, parts: tuple[object, ...], named: frozenset[int]
 ) -> Iterator[tuple[str, str]]:
-    def is_own(process: Expression | None) -> bool:
+    def is_own(process: ir.Expression | None) -> bool:
         return (
-            process is None or isinstance(process, Self) or (isinstance(process, Local) and process.identity in named)
+            process is None
+            or isinstance(process, ir.Self)
+            or (isinstance(process, ir.Local) and process.identity in named)
         )
 
     for part in walk_nodes(parts):
-        if isinstance(part, Read | IsArmed | IsUp) and not is_own(part.process):
+        if isinstance(part, ir.Read | ir.IsArmed | ir.IsUp) and not is_own(part.process):
             yield from reads(protocol, (part,))
-        elif isinstance(part, Apply):
+        elif isinstance(part, ir.Apply):
             body = (protocol.definition(part.definition).body,)
             yield from (
                 _iter_reads_of_others(protocol, body, frozenset()) if is_own(part.process) else reads(protocol, body)

@@ -26,44 +26,12 @@ from oneleader.modelcheck.analysis.dead_messages import DeadMessages, find_dead_
 from oneleader.modelcheck.analysis.dead_variables import list_restart_kinds
 from oneleader.modelcheck.analysis.partial_eval import UnknownAbove
 from oneleader.modelcheck.semantics.model import Model, Packet, State
+from oneleader.spec import protocol as ir
 from oneleader.spec.definitions import children
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Conditional,
-    Constant,
-    Entry,
-    Expression,
-    For,
-    If,
-    LeaderQuantification,
-    Let,
-    Local,
-    MessageQuantification,
-    Next,
-    OneOf,
-    OnInput,
-    OnMessage,
-    Operator,
-    Pass,
-    Protocol,
-    Read,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import NatType, Type, Value, is_number
 
 MAX_EPOCHS = 4
@@ -151,11 +119,11 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
         if is_number(definition.body.type):
             flows.join(("result", definition.name), result)
     for handler in protocol.handlers:
-        if isinstance(handler.event, OnMessage):
+        if isinstance(handler.event, ir.OnMessage):
             for position, local in enumerate(handler.event.parameters):
                 if is_number(_element_type(local.type)):
                     flows.join(("local", local.identity), ("argument", handler.event.message, position))
-        elif isinstance(handler.event, OnInput):
+        elif isinstance(handler.event, ir.OnInput):
             for local in handler.event.parameters:
                 flows.fix(("local", local.identity))
         if handler.guard is not None:
@@ -179,42 +147,42 @@ def _element_type(of: Type) -> Type:
     return of
 
 
-def _visit_statements(body: tuple[Statement, ...], kind: str, flows: _FlowGraph) -> None:
+def _visit_statements(body: tuple[ir.Statement, ...], kind: str, flows: _FlowGraph) -> None:
     for statement in body:
         match statement:
-            case If(arms):
+            case ir.If(arms):
                 for arm in arms:
                     if arm.condition is not None:
                         _read(arm.condition, kind, flows)
                     _visit_statements(arm.body, kind, flows)
-            case For(_, domain, inner):
+            case ir.For(_, domain, inner):
                 _read(domain, kind, flows)
                 _visit_statements(inner, kind, flows)
-            case Assign(variable, key, value):
+            case ir.Assign(variable, key, value):
                 if key is not None:
                     _read(key, kind, flows)
                 _add_flow(value, ("variable", kind, variable), kind, flows)
-            case Let(local, value):
+            case ir.Let(local, value):
                 _add_flow(value, ("local", local.identity), kind, flows)
-            case Call(name, arguments):
+            case ir.Call(name, arguments):
                 for parameter, argument in zip(flows.protocol.procedure(name).parameters, arguments, strict=True):
                     _add_flow(argument, ("local", parameter.identity), kind, flows)
-            case Send(name, arguments, receiver):
+            case ir.Send(name, arguments, receiver):
                 _read(receiver, kind, flows)
                 for position, argument in enumerate(arguments):
                     _add_flow(argument, ("argument", name, position), kind, flows)
-            case Broadcast(name, arguments):
+            case ir.Broadcast(name, arguments):
                 for position, argument in enumerate(arguments):
                     _add_flow(argument, ("argument", name, position), kind, flows)
-            case Assert(condition) | Choose(_, condition):
+            case ir.Assert(condition) | ir.Choose(_, condition):
                 _read(condition, kind, flows)
-            case Reset() | Stop() | Pass() | Unreachable() | Wait():
+            case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait():
                 pass
             case _:
                 assert_never(statement)
 
 
-def _add_flow(value: Expression, into: Place, kind: str, flows: _FlowGraph) -> None:
+def _add_flow(value: ir.Expression, into: Place, kind: str, flows: _FlowGraph) -> None:
     source = _read(value, kind, flows)
     if is_number(_element_type(value.type)):
         flows.join(into, source)
@@ -233,51 +201,51 @@ def flows_type(place: Place, flows: _FlowGraph) -> Type:
             return NatType()
 
 
-def _read(expression: Expression, kind: str, flows: _FlowGraph) -> Place | None:
+def _read(expression: ir.Expression, kind: str, flows: _FlowGraph) -> Place | None:
     """Record the flows in an expression, and return the place whose epoch its value belongs to, or None."""
     match expression:
-        case Local(identity=identity):
+        case ir.Local(identity=identity):
             return ("local", identity) if is_number(_element_type(expression.type)) else None
-        case Read(process, variable):
+        case ir.Read(process, variable):
             _read(process, kind, flows)
             owner = str(getattr(process.type, "kind", kind))
             return ("variable", owner, variable) if is_number(_element_type(expression.type)) else None
-        case Entry(of, key):
+        case ir.Entry(of, key):
             _read(key, kind, flows)
             return _read(of, kind, flows)
-        case Next(operand):
+        case ir.Next(operand):
             return _read(operand, kind, flows)
-        case Compare(_, left, right):
+        case ir.Compare(_, left, right):
             first, second = _read(left, kind, flows), _read(right, kind, flows)
             if is_number(_element_type(left.type)) or is_number(_element_type(right.type)):
                 flows.join(first, second)
             return None
-        case OneOf(value, alternatives):
+        case ir.OneOf(value, alternatives):
             first = _read(value, kind, flows)
             for alternative in alternatives:
                 second = _read(alternative, kind, flows)
                 if is_number(_element_type(value.type)):
                     flows.join(first, second)
             return None
-        case Arithmetic(operator, left, right):
+        case ir.Arithmetic(operator, left, right):
             first, second = _read(left, kind, flows), _read(right, kind, flows)
-            if operator is Operator.PLUS and isinstance(right, Constant):
+            if operator is ir.Operator.PLUS and isinstance(right, ir.Constant):
                 return first
-            if operator is Operator.PLUS and isinstance(left, Constant):
+            if operator is ir.Operator.PLUS and isinstance(left, ir.Constant):
                 return second
-            if operator in (Operator.MINIMUM, Operator.MAXIMUM):
+            if operator in (ir.Operator.MINIMUM, ir.Operator.MAXIMUM):
                 flows.join(first, second)
                 return first
             flows.fix(first)
             flows.fix(second)
             return None
-        case Conditional(condition, yes, no):
+        case ir.Conditional(condition, yes, no):
             _read(condition, kind, flows)
             first, second = _read(yes, kind, flows), _read(no, kind, flows)
             if is_number(_element_type(expression.type)):
                 flows.join(first, second)
             return first
-        case Apply(name, process, arguments):
+        case ir.Apply(name, process, arguments):
             if process is not None:
                 _read(process, kind, flows)
             definition = flows.protocol.definition(name)
@@ -286,7 +254,7 @@ def _read(expression: Expression, kind: str, flows: _FlowGraph) -> Place | None:
                 if is_number(_element_type(parameter.type)):
                     flows.join(("local", parameter.identity), source)
             return ("result", name) if is_number(_element_type(expression.type)) else None
-        case MessageQuantification() | LeaderQuantification():
+        case ir.MessageQuantification() | ir.LeaderQuantification():
             _fix_quantified(expression, flows)
             _read(expression.body, kind, flows)
             return None
@@ -296,9 +264,9 @@ def _read(expression: Expression, kind: str, flows: _FlowGraph) -> Place | None:
             return None
 
 
-def _fix_quantified(expression: MessageQuantification | LeaderQuantification, flows: _FlowGraph) -> None:
+def _fix_quantified(expression: ir.MessageQuantification | ir.LeaderQuantification, flows: _FlowGraph) -> None:
     """Fix the numbers bound by a quantifier over messages or the leadership history, which sees absolute values."""
-    if isinstance(expression, LeaderQuantification):
+    if isinstance(expression, ir.LeaderQuantification):
         flows.fix(("local", expression.token.identity))
         return
     later = [expression.later] if expression.later is not None else []
@@ -324,11 +292,11 @@ def sum_offsets(protocol: Protocol) -> int:
         total = 0
         for part in walk_nodes(body):
             match part:
-                case Arithmetic(Operator.PLUS, left, right):
-                    total += sum(abs(int(side.value or 0)) for side in (left, right) if isinstance(side, Constant))
-                case Apply(name):
+                case ir.Arithmetic(ir.Operator.PLUS, left, right):
+                    total += sum(abs(int(side.value or 0)) for side in (left, right) if isinstance(side, ir.Constant))
+                case ir.Apply(name):
                     total += cached_sum(("define", name), protocol.definition(name).body)
-                case Call(name):
+                case ir.Call(name):
                     total += cached_sum(("procedure", name), protocol.procedure(name).body)
                 case _:
                     pass

@@ -15,28 +15,12 @@ from typing import Any
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, StatePair
 from oneleader.modelcheck.semantics.model import Model, ProcessState, State
+from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import transform_tree
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Arm,
-    Assign,
-    Call,
-    Clocks,
-    Definition,
-    Handler,
-    IsArmed,
-    Local,
-    OnTimeout,
-    Procedure,
-    ProcessKind,
-    Protocol,
-    Read,
-    Reset,
-    Stop,
-)
+from oneleader.spec.protocol import Protocol
 
 
 @immutable
@@ -169,7 +153,7 @@ def _choose_prefix(other: Protocol, mine: Protocol) -> str:
 def _find_max_local_id(protocol: Protocol) -> int:
     """Return the largest identity of a local variable in the protocol."""
     whole = (protocol.handlers, protocol.procedures, protocol.definitions, protocol.leader or ())
-    return max((part.identity for part in walk_nodes(whole) if isinstance(part, Local)), default=0)
+    return max((part.identity for part in walk_nodes(whole) if isinstance(part, ir.Local)), default=0)
 
 
 def _prefix_names(
@@ -179,23 +163,23 @@ def _prefix_names(
 
     def other(part: Any) -> Any:
         match part:
-            case Local(identity):
+            case ir.Local(identity):
                 return replace(part, identity=identity + locals_)
-            case Read(process, variable) if (getattr(process.type, "kind", ""), variable) not in shared:
+            case ir.Read(process, variable) if (getattr(process.type, "kind", ""), variable) not in shared:
                 return replace(part, variable=prefix + variable)
-            case Assign(variable):
+            case ir.Assign(variable):
                 return replace(part, variable=prefix + variable)
-            case Reset(timer, since=since):
+            case ir.Reset(timer, since=since):
                 return replace(part, timer=prefix + timer, since=since and prefix + since)
-            case Stop(timer) | IsArmed(_, timer) | OnTimeout(timer):
+            case ir.Stop(timer) | ir.IsArmed(_, timer) | ir.OnTimeout(timer):
                 return replace(part, timer=prefix + timer)
-            case Apply(definition):
+            case ir.Apply(definition):
                 return replace(part, definition=prefix + definition)
-            case Call(procedure):
+            case ir.Call(procedure):
                 return replace(part, procedure=prefix + procedure)
-            case Definition(name) | Procedure(name):
+            case ir.Definition(name) | ir.Procedure(name):
                 return replace(part, name=prefix + name)
-            case Handler(point=point) | Arm(point=point):
+            case ir.Handler(point=point) | ir.Arm(point=point):
                 return replace(part, point=point + points)
             case _:
                 return part
@@ -213,7 +197,7 @@ def _prefix_names(
     )
 
 
-def _rename_kind(kind: ProcessKind, prefix: str, shared: frozenset[tuple[str, str]]) -> ProcessKind:
+def _rename_kind(kind: ir.ProcessKind, prefix: str, shared: frozenset[tuple[str, str]]) -> ir.ProcessKind:
     variables = (
         member if (kind.name, member.name) in shared else replace(member, name=prefix + member.name)
         for member in kind.variables
@@ -222,12 +206,12 @@ def _rename_kind(kind: ProcessKind, prefix: str, shared: frozenset[tuple[str, st
     return replace(kind, variables=tuple(variables), timers=tuple(timers))
 
 
-def _prefix_clocks(clocks: Clocks, prefix: str) -> Clocks:
+def _prefix_clocks(clocks: ir.Clocks, prefix: str) -> ir.Clocks:
     timers = (replace(clock, timer=prefix + clock.timer, variable=prefix + clock.variable) for clock in clocks.timers)
     return replace(clocks, timers=tuple(timers))
 
 
-def _merge_clocks(mine: Clocks | None, other: Clocks | None) -> Clocks | None:
+def _merge_clocks(mine: ir.Clocks | None, other: ir.Clocks | None) -> ir.Clocks | None:
     return None if mine is None or other is None else replace(mine, timers=(*mine.timers, *other.timers))
 
 

@@ -11,33 +11,21 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.fairness import ActionClass
-from oneleader.spec.protocol import (
-    CoveragePoint,
-    Event,
-    Handler,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    ProcessKind,
-    Protocol,
-    Reset,
-    Timer,
-)
+from oneleader.spec.protocol import Protocol
 
 TIMER_MILLISECONDS = 1
 """The timer's duration in milliseconds, which rounds up to one tick."""
 
 
-def is_promised(protocol: Protocol, event: Event) -> bool:
+def is_promised(protocol: Protocol, event: ir.Event) -> bool:
     match event:
-        case OnAction(name):
+        case ir.OnAction(name):
             what = ActionClass.ACTION
-        case OnInput(name, ()):
+        case ir.OnInput(name, ()):
             what = ActionClass.INPUT
-        case OnInput() | OnStart() | OnMessage() | OnTimeout():  # an input's arguments would be unknown
+        case ir.OnInput() | ir.OnStart() | ir.OnMessage() | ir.OnTimeout():  # an input's arguments would be unknown
             return False
         case _:
             assert_never(event)
@@ -50,7 +38,7 @@ def replace_fair_actions_with_timers(protocol: Protocol) -> Protocol:
     promised = [handler for handler in protocol.handlers if is_promised(protocol, handler.event)]
     if not promised:
         return protocol
-    idle = CoveragePoint("what is promised is not possible", True)
+    idle = ir.CoveragePoint("what is promised is not possible", True)
     return replace(
         protocol,
         kinds=tuple(_add_timers(kind, promised) for kind in protocol.kinds),
@@ -59,34 +47,34 @@ def replace_fair_actions_with_timers(protocol: Protocol) -> Protocol:
     )
 
 
-def _get_event_name(handler: Handler) -> str:
-    assert isinstance(handler.event, OnAction | OnInput)
+def _get_event_name(handler: ir.Handler) -> str:
+    assert isinstance(handler.event, ir.OnAction | ir.OnInput)
     return handler.event.name
 
 
-def _add_timers(kind: ProcessKind, promised: list[Handler]) -> ProcessKind:
+def _add_timers(kind: ir.ProcessKind, promised: list[ir.Handler]) -> ir.ProcessKind:
     added = (
-        Timer(_get_event_name(item), 0, TIMER_MILLISECONDS, item.span) for item in promised if item.kind == kind.name
+        ir.Timer(_get_event_name(item), 0, TIMER_MILLISECONDS, item.span) for item in promised if item.kind == kind.name
     )
     return replace(kind, timers=(*kind.timers, *added))
 
 
-def _rewrite_handlers(protocol: Protocol, promised: list[Handler], idle: int) -> Iterator[Handler]:
+def _rewrite_handlers(protocol: Protocol, promised: list[ir.Handler], idle: int) -> Iterator[ir.Handler]:
     kinds_with_start = set()
     for handler in protocol.handlers:
-        resets = tuple(Reset(_get_event_name(item)) for item in promised if item.kind == handler.kind)
-        if handler.event == OnStart() and resets:
+        resets = tuple(ir.Reset(_get_event_name(item)) for item in promised if item.kind == handler.kind)
+        if handler.event == ir.OnStart() and resets:
             kinds_with_start.add(handler.kind)
             yield replace(handler, body=(*resets, *handler.body))
         elif handler in promised:
             name = _get_event_name(handler)
-            yield replace(handler, event=OnTimeout(name), body=(Reset(name), *handler.body))
+            yield replace(handler, event=ir.OnTimeout(name), body=(ir.Reset(name), *handler.body))
             if handler.guard is not None:
-                yield Handler(handler.kind, OnTimeout(name), None, (Reset(name),), idle)
+                yield ir.Handler(handler.kind, ir.OnTimeout(name), None, (ir.Reset(name),), idle)
         else:
             yield handler
     for kind in dict.fromkeys(item.kind for item in promised):
         if kind not in kinds_with_start:
-            yield Handler(
-                kind, OnStart(), None, tuple(Reset(_get_event_name(o)) for o in promised if o.kind == kind), idle
+            yield ir.Handler(
+                kind, ir.OnStart(), None, tuple(ir.Reset(_get_event_name(o)) for o in promised if o.kind == kind), idle
             )

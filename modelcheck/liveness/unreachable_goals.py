@@ -24,22 +24,7 @@ from oneleader.modelcheck.liveness.model_preparation import walk_property
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import process_state
-from oneleader.spec.protocol import (
-    Apply,
-    Connective,
-    Expression,
-    IsArmed,
-    IsUp,
-    LeaderQuantification,
-    Logical,
-    MessageQuantification,
-    Next,
-    Not,
-    Property,
-    Quantification,
-    Quantifier,
-    Read,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.types import Value
 
 MAX_COMBINATIONS = 4_000
@@ -49,15 +34,17 @@ MAX_COMBINATIONS = 4_000
 class UnreachabilityAnalysis:
     """Tries to show that a goal is unreachable after faults stop, in a model that is prepared for the property."""
 
-    def __init__(self, model: Model, claim: Property) -> None:
+    def __init__(self, model: Model, claim: ir.Property) -> None:
         self.model = model
         self.claim = claim
         self.live = LiveMessages(model)
         parts = list(walk_property(model.protocol, claim))
-        self.read = frozenset(part.variable for part in parts if isinstance(part, Read))
-        self.reads_timers = any(isinstance(part, IsArmed) for part in parts)
-        self.reads_up = any(isinstance(part, IsUp) for part in parts)
-        self.reads_more = any(isinstance(part, MessageQuantification | LeaderQuantification | Next) for part in parts)
+        self.read = frozenset(part.variable for part in parts if isinstance(part, ir.Read))
+        self.reads_timers = any(isinstance(part, ir.IsArmed) for part in parts)
+        self.reads_up = any(isinstance(part, ir.IsUp) for part in parts)
+        self.reads_more = any(
+            isinstance(part, ir.MessageQuantification | ir.LeaderQuantification | ir.Next) for part in parts
+        )
 
     def is_shown(self, state: State, gone: Collection[Name] = ()) -> bool:
         """Return whether the goal is provably false in `state` and in all states that can follow it.
@@ -129,28 +116,28 @@ class UnreachabilityAnalysis:
         return all(_truth(self.claim.expression, scope) is not False for scope in scopes)
 
 
-def _truth(expression: Expression, scope: Scope) -> Value:
+def _truth(expression: ir.Expression, scope: Scope) -> Value:
     """Evaluate a condition in three-valued logic. The result is `UNKNOWN` if it may depend on an unknown value."""
     try:
         return bool(evaluate(expression, scope))
     except KeyError:  # it reads an unknown variable or local
         pass
     match expression:
-        case Not(operand):
+        case ir.Not(operand):
             value = _truth(operand, scope)
             return UNKNOWN if value is UNKNOWN else not value
-        case Logical(Connective.IMPLIES, left, right):
-            return _combine_truths((_truth(Not(left), scope), _truth(right, scope)), True)
-        case Logical(connective, left, right):
-            return _combine_truths((_truth(left, scope), _truth(right, scope)), connective is Connective.OR)
-        case Quantification(quantifier, variable, domain, body):
+        case ir.Logical(ir.Connective.IMPLIES, left, right):
+            return _combine_truths((_truth(ir.Not(left), scope), _truth(right, scope)), True)
+        case ir.Logical(connective, left, right):
+            return _combine_truths((_truth(left, scope), _truth(right, scope)), connective is ir.Connective.OR)
+        case ir.Quantification(quantifier, variable, domain, body):
             try:
                 elements = evaluate(domain, scope)
             except KeyError:
                 return UNKNOWN
             bound = (replace(scope, locals={**scope.locals, variable.identity: element}) for element in elements)
-            return _combine_truths((_truth(body, inner) for inner in bound), quantifier is Quantifier.EXISTS)
-        case Apply(name, None, ()):
+            return _combine_truths((_truth(body, inner) for inner in bound), quantifier is ir.Quantifier.EXISTS)
+        case ir.Apply(name, None, ()):
             return _truth(scope.model.definitions[name].body, replace(scope, locals={}))
         case _:
             return UNKNOWN

@@ -16,19 +16,9 @@ from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Expression,
-    Handler,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    ProcessKind,
-    Property,
-    Protocol,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Type
 
 
@@ -41,12 +31,12 @@ class Goals:
     stabilization, and a process leads with at least the greatest of those tokens.
     """
 
-    expressions: tuple[Expression, ...] = ()
+    expressions: tuple[ir.Expression, ...] = ()
     about: str | None = None
     elects: bool = False
 
 
-def goals_of(claim: Property) -> Goals:
+def goals_of(claim: ir.Property) -> Goals:
     return Goals((claim.expression,) if claim.then is None else (claim.expression, claim.then), claim.about)
 
 
@@ -124,12 +114,12 @@ class EmitContext:
     def copy_row(self, index: int, rows: str = "from") -> str:
         return f"copy_words(y, {self.row(index, 'me', rows)}, {emit_number(self.layout.rows[index].words)});"
 
-    def kinds(self) -> Iterator[tuple[int, ProcessKind]]:
+    def kinds(self) -> Iterator[tuple[int, ir.ProcessKind]]:
         yield from enumerate(self.model.protocol.kinds)
 
     def functions(self) -> Iterator[EventFunction]:
         for kind in self.model.protocol.kinds:
-            seen: list[Handler] = []
+            seen: list[ir.Handler] = []
             for handler in self.model.protocol.handlers:
                 if handler.kind != kind.name or any(is_same_event(handler.event, other.event) for other in seen):
                     continue
@@ -141,17 +131,17 @@ class EmitContext:
                 )
                 parameters: tuple[Type, ...] = ()
                 match handler.event:
-                    case OnMessage(message, locals_, sender):
+                    case ir.OnMessage(message, locals_, sender):
                         name = f"message_{message}"
                         parameters = (sender.type, *(local.type for local in locals_))
-                    case OnInput(name, locals_):
+                    case ir.OnInput(name, locals_):
                         name = f"input_{name}"
                         parameters = tuple(local.type for local in locals_)
-                    case OnTimeout(timer):
+                    case ir.OnTimeout(timer):
                         name = f"timeout_{timer}"
-                    case OnAction(name):
+                    case ir.OnAction(name):
                         name = f"action_{name}"
-                    case OnStart():
+                    case ir.OnStart():
                         name = "start"
                     case _:
                         assert_never(handler.event)

@@ -14,36 +14,11 @@ from typing import assert_never
 from oneleader.modelcheck.native.expressions import Context, emit_expression
 from oneleader.modelcheck.native.parameters import emit_number, emit_table
 from oneleader.modelcheck.native.state_layout import Block
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.conditions import MIRRORED
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Comprehension,
-    Connective,
-    Expression,
-    Handler,
-    If,
-    Local,
-    Logical,
-    Not,
-    OneOf,
-    OnMessage,
-    Quantification,
-    Statement,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-)
 
 ALL = "~UINT64_C(0)"
 
@@ -76,11 +51,11 @@ class _HandlerScope:
     context: Context
     arguments: Mapping[int, int]
     """The position of each argument, by the identity of its local."""
-    sender: Local
+    sender: ir.Local
     block: Block
 
 
-def build_message_filter(handlers: tuple[Handler, ...], block: Block, context: Context) -> MessageFilter | None:
+def build_message_filter(handlers: tuple[ir.Handler, ...], block: Block, context: Context) -> MessageFilter | None:
     """Return the filter for the handlers of a message, or None if no message can be ruled out.
 
     The C expression refers to the receiver as `me`, and reads the state before the step.
@@ -90,7 +65,7 @@ def build_message_filter(handlers: tuple[Handler, ...], block: Block, context: C
     used: set[int] = set()
     for handler in handlers:
         event = handler.event
-        assert isinstance(event, OnMessage)
+        assert isinstance(event, ir.OnMessage)
         arguments = {local.identity: position for position, local in enumerate(event.parameters)}
         scope = _HandlerScope(context, arguments, event.sender, block)
         conditions = list(_iter_enabling_conditions(handler.body))
@@ -123,13 +98,13 @@ def emit_mask_tables(block: Block, positions: tuple[int, ...], word: int) -> Ite
         yield f"const uint64_t *const below_{position} = {emit_table(rows)};"
 
 
-def _iter_enabling_conditions(body: tuple[Statement, ...]) -> Iterator[Expression | None]:
+def _iter_enabling_conditions(body: tuple[ir.Statement, ...]) -> Iterator[ir.Expression | None]:
     """Yield conditions of which one must hold initially for `body` to have an effect. None means always.
 
     This is sound for consecutive `if` statements, because the variables are unchanged until an arm is taken.
     """
     for statement in body:
-        if isinstance(statement, If):
+        if isinstance(statement, ir.If):
             for arm in statement.arms:
                 yield arm.condition
         else:
@@ -154,54 +129,58 @@ def _complement(mask: _Mask | None) -> _Mask | None:
     return _Mask(f"~{mask.text}", True) if mask is not None and mask.exact else None
 
 
-def _mask(part: Expression, scope: _HandlerScope) -> _Mask | None:
+def _mask(part: ir.Expression, scope: _HandlerScope) -> _Mask | None:
     """Return a mask of the messages for which a condition may hold, or None if that is unknown."""
     if _is_message_independent(part, scope):
         return _Mask(f"({emit_expression(part, scope.context)} ? {ALL} : 0)", True)
     match part:
-        case Not():
+        case ir.Not():
             return _complement(_mask(part.operand, scope))
-        case Logical(Connective.AND):
+        case ir.Logical(ir.Connective.AND):
             return _intersect(_mask(part.left, scope), _mask(part.right, scope))
-        case Logical(Connective.OR):
+        case ir.Logical(ir.Connective.OR):
             return _union([_mask(part.left, scope), _mask(part.right, scope)])
-        case Logical(Connective.IMPLIES):
+        case ir.Logical(ir.Connective.IMPLIES):
             return _union([_complement(_mask(part.left, scope)), _mask(part.right, scope)])
-        case OneOf():
-            equal = (Compare(Comparison.EQUAL, part.value, other) for other in part.alternatives)
+        case ir.OneOf():
+            equal = (ir.Compare(ir.Comparison.EQUAL, part.value, other) for other in part.alternatives)
             return _union([_mask(comparison, scope) for comparison in equal])
-        case Compare():
+        case ir.Compare():
             return _comparison_mask(part, scope)
         case _:
             return None
 
 
-def _free_locals(part: Expression) -> set[int]:
+def _free_locals(part: ir.Expression) -> set[int]:
     """Return the identities of the free local variables of an expression."""
-    bound = {inner.variable.identity for inner in walk_nodes(part) if isinstance(inner, Quantification | Comprehension)}
-    return {local.identity for local in walk_nodes(part) if isinstance(local, Local)} - bound
+    bound = {
+        inner.variable.identity for inner in walk_nodes(part) if isinstance(inner, ir.Quantification | ir.Comprehension)
+    }
+    return {local.identity for local in walk_nodes(part) if isinstance(local, ir.Local)} - bound
 
 
-def _is_message_independent(part: Expression, scope: _HandlerScope) -> bool:
+def _is_message_independent(part: ir.Expression, scope: _HandlerScope) -> bool:
     """Return whether an expression has the same value for all messages of one sender."""
     return _free_locals(part) <= {scope.sender.identity}
 
 
-def _comparison_mask(part: Compare, scope: _HandlerScope) -> _Mask | None:
+def _comparison_mask(part: ir.Compare, scope: _HandlerScope) -> _Mask | None:
     """Return the mask for a comparison of an argument with a message-independent value, or None for any other."""
     argument, other, comparison = part.left, part.right, part.comparison
-    if not (isinstance(argument, Local) and argument.identity in scope.arguments):
+    if not (isinstance(argument, ir.Local) and argument.identity in scope.arguments):
         argument, other, comparison = other, argument, MIRRORED[comparison]
     if not (
-        isinstance(argument, Local) and argument.identity in scope.arguments and _is_message_independent(other, scope)
+        isinstance(argument, ir.Local)
+        and argument.identity in scope.arguments
+        and _is_message_independent(other, scope)
     ):
         return None
     match argument.type:
-        case IntType(low, _):
+        case types.IntType(low, _):
             pass
-        case NatType() | BoolType() | EnumType() | ProcessType():
+        case types.NatType() | types.BoolType() | types.EnumType() | types.ProcessType():
             low = 0
-        case NumberType() | OptionType() | SetType() | MapType():
+        case types.NumberType() | types.OptionType() | types.SetType() | types.MapType():
             return None
         case _:
             assert_never(argument.type)
@@ -211,11 +190,11 @@ def _comparison_mask(part: Compare, scope: _HandlerScope) -> _Mask | None:
     less = f"below_{position}[code_between({value}, {low}, {size})]"
     less_equal = f"below_{position}[code_between({value} + 1, {low}, {size})]"
     texts = {
-        Comparison.LESS: less,
-        Comparison.LESS_EQUAL: less_equal,
-        Comparison.GREATER: f"~{less_equal}",
-        Comparison.GREATER_EQUAL: f"~{less}",
-        Comparison.EQUAL: f"({less_equal} & ~{less})",
-        Comparison.DIFFERENT: f"~({less_equal} & ~{less})",
+        ir.Comparison.LESS: less,
+        ir.Comparison.LESS_EQUAL: less_equal,
+        ir.Comparison.GREATER: f"~{less_equal}",
+        ir.Comparison.GREATER_EQUAL: f"~{less}",
+        ir.Comparison.EQUAL: f"({less_equal} & ~{less})",
+        ir.Comparison.DIFFERENT: f"~({less_equal} & ~{less})",
     }
     return _Mask(texts[comparison], True)

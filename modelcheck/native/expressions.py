@@ -12,43 +12,8 @@ from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelErr
 from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_constant, fresh_name, local_name
 from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec import protocol as ir
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import MapType, OptionType
 
 
@@ -79,102 +44,102 @@ def emit_row(context: Context, kind: str, process: str, state: str | None = None
     return emit_row_address(context.layout, context.model.kind_index[kind], process, state or context.state)
 
 
-def emit_expression(part: Expression, context: Context) -> str:
+def emit_expression(part: ir.Expression, context: Context) -> str:
     """Translate an expression to C. For an expression of map type, use `emit_map_entry` instead."""
 
-    def to_c(operand: Expression) -> str:
+    def to_c(operand: ir.Expression) -> str:
         return emit_expression(operand, context)
 
     match part:
-        case Constant():
+        case ir.Constant():
             return emit_constant(part.value, part.type)
-        case Local():
+        case ir.Local():
             return local_name(part)
-        case Self():
+        case ir.Self():
             return context.me
-        case Read():
+        case ir.Read():
             return _read(part, context, None)
-        case Entry():
+        case ir.Entry():
             return emit_map_entry(part.map, to_c(part.key), context)
-        case Not():
+        case ir.Not():
             return f"(!{to_c(part.operand)})"
-        case Logical():
+        case ir.Logical():
             left, right = to_c(part.left), to_c(part.right)
             match part.connective:
-                case Connective.AND:
+                case ir.Connective.AND:
                     return f"({left} && {right})"
-                case Connective.OR:
+                case ir.Connective.OR:
                     return f"({left} || {right})"
-                case Connective.IMPLIES:
+                case ir.Connective.IMPLIES:
                     return f"(!{left} || {right})"
                 case _:
                     assert_never(part.connective)
-        case Compare():
+        case ir.Compare():
             return _emit_compare(part, context)
-        case Arithmetic():
+        case ir.Arithmetic():
             return _emit_arithmetic(part, context)
-        case OneOf():
+        case ir.OneOf():
             name = fresh_name("v")
             value = f"{c_type(part.value.type)} {name} = {to_c(part.value)};"
             return f"({{ {value} {' || '.join(f'{name} == {to_c(a)}' for a in part.alternatives) or '0'}; }})"
-        case Member():
+        case ir.Member():
             name = fresh_name("v")
             inside = f"(({to_c(part.set)}) >> {name} & 1)"
             if isinstance(part.element.type, OptionType):
                 inside = f"({name} >= 0 && {inside})"
             return f"({{ int64_t {name} = {to_c(part.element)}; (int64_t){inside}; }})"
-        case Subset():
+        case ir.Subset():
             return f"(({to_c(part.left)} & ~{to_c(part.right)}) == 0)"
-        case SetOf():
+        case ir.SetOf():
             return "(" + (" | ".join(f"UINT64_C(1) << {to_c(e)}" for e in part.elements) or "UINT64_C(0)") + ")"
-        case Everyone():
+        case ir.Everyone():
             return emit_all_processes(context.model, part.type.of.kind)
-        case Comprehension():
+        case ir.Comprehension():
             result = fresh_name("f")
             body = f"if ({to_c(part.condition)}) {result} |= UINT64_C(1) << {local_name(part.variable)};"
             return f"({{ uint64_t {result} = 0; {_emit_loop(part.variable, part.domain, body, context)} {result}; }})"
-        case SetOperation():
+        case ir.SetOperation():
             left, right = to_c(part.left), to_c(part.right)
             match part.operator:
-                case SetOperator.UNION:
+                case ir.SetOperator.UNION:
                     return f"({left} | {right})"
-                case SetOperator.DIFFERENCE:
+                case ir.SetOperator.DIFFERENCE:
                     return f"({left} & ~{right})"
-                case SetOperator.INTERSECTION:
+                case ir.SetOperator.INTERSECTION:
                     return f"({left} & {right})"
                 case _:
                     assert_never(part.operator)
-        case ElapsedTicks() | IsPaused():
+        case ir.ElapsedTicks() | ir.IsPaused():
             raise AssertionError("the clocks of a model are variables")
-        case Size():
+        case ir.Size():
             return f"((int64_t)__builtin_popcountll({to_c(part.set)}))"
-        case Quantification():
+        case ir.Quantification():
             result = fresh_name("q")
-            exists = part.quantifier is Quantifier.EXISTS
+            exists = part.quantifier is ir.Quantifier.EXISTS
             test = to_c(part.body) if exists else f"!{to_c(part.body)}"
             body = f"if ({test}) {{ {result} = {int(exists)}; break; }}"
             loop = _emit_loop(part.variable, part.domain, body, context)
             return f"({{ int64_t {result} = {int(not exists)}; {loop} {result}; }})"
-        case Conditional():
+        case ir.Conditional():
             return f"({to_c(part.condition)} ? {to_c(part.yes)} : {to_c(part.no)})"
-        case Neighbour():
+        case ir.Neighbour():
             size = context.model.size(part.type.kind)
             return f"(({to_c(part.process)} + {part.offset % size}) % {size})"
-        case Apply():
+        case ir.Apply():
             return _emit_apply(part, context, None)
-        case IsArmed():
+        case ir.IsArmed():
             kind = kind_of(part.process.type)
             return f"{kind}___armed_{part.timer}({emit_row(context, kind, to_c(part.process))})"
-        case IsUp():
+        case ir.IsUp():
             kind = kind_of(part.process.type)
             return f"{kind}___up({emit_row(context, kind, to_c(part.process))})"
-        case MessageQuantification():
+        case ir.MessageQuantification():
             if part.is_beside and context.layout.model.network.is_growing_set:
                 return to_c(expand_pair_quantifier(part))
             return quantify_messages(part, to_c(part.body), context.layout, context.state)
-        case LeaderQuantification():
+        case ir.LeaderQuantification():
             return quantify_leaders(part, to_c(part.body), context.layout, context.state)
-        case Next():
+        case ir.Next():
             assert context.after is not None
             return emit_expression(part.operand, replace(context, state=context.after, after=None))
         case _:
@@ -190,13 +155,13 @@ def emit_set_loop(variable: str, domain: str, size: int, body: str) -> str:
     )
 
 
-def _emit_loop(variable: Local, domain: Expression, body: str, context: Context) -> str:
+def _emit_loop(variable: ir.Local, domain: ir.Expression, body: str, context: Context) -> str:
     size = context.model.size(kind_of(variable.type))
     return emit_set_loop(local_name(variable), emit_expression(domain, context), size, body)
 
 
-def _read(part: Read, context: Context, key: str | None) -> str:
-    if isinstance(part.process, Self) and context.mine is not None:
+def _read(part: ir.Read, context: Context, key: str | None) -> str:
+    if isinstance(part.process, ir.Self) and context.mine is not None:
         name = context.mine[part.variable]
         return name if key is None else f"{name}[{key}]"
     kind = kind_of(part.process.type)
@@ -204,19 +169,19 @@ def _read(part: Read, context: Context, key: str | None) -> str:
     return f"{kind}__{part.variable}({row}{'' if key is None else f', {key}'})"
 
 
-def emit_map_entry(part: Expression, key: str, context: Context) -> str:
+def emit_map_entry(part: ir.Expression, key: str, context: Context) -> str:
     """Return a C expression for the entry of a map at `key`, which is itself a C expression."""
     match part:
-        case Read():
+        case ir.Read():
             return _read(part, context, key)
-        case Local():
+        case ir.Local():
             return f"{context.maps[part.identity]}[{key}]"
-        case Conditional():
+        case ir.Conditional():
             yes, no = emit_map_entry(part.yes, key, context), emit_map_entry(part.no, key, context)
             return f"({emit_expression(part.condition, context)} ? {yes} : {no})"
-        case Apply():
+        case ir.Apply():
             return _emit_apply(part, context, key)
-        case Next():
+        case ir.Next():
             assert context.after is not None
             return emit_map_entry(part.operand, key, replace(context, state=context.after, after=None))
         case _:
@@ -225,7 +190,7 @@ def emit_map_entry(part: Expression, key: str, context: Context) -> str:
             )
 
 
-def _emit_apply(part: Apply, context: Context, key: str | None) -> str:
+def _emit_apply(part: ir.Apply, context: Context, key: str | None) -> str:
     definition = context.model.protocol.definition(part.definition)
     bound = []
     for parameter, argument in zip(definition.parameters, part.arguments, strict=True):
@@ -233,7 +198,7 @@ def _emit_apply(part: Apply, context: Context, key: str | None) -> str:
             raise UnsupportedModelError(f"the native engine does not support the map parameter of {definition.name}")
         bound.append(f"{c_type(parameter.type)} {local_name(parameter)} = {emit_expression(argument, context)};")
     inner = context
-    if part.process is not None and not isinstance(part.process, Self):
+    if part.process is not None and not isinstance(part.process, ir.Self):
         me = fresh_name("p")
         bound.append(f"int64_t {me} = {emit_expression(part.process, context)};")
         inner = replace(context, me=me, kind=kind_of(part.process.type), mine=None)
@@ -247,16 +212,16 @@ def _emit_apply(part: Apply, context: Context, key: str | None) -> str:
 
 
 _COMPARISONS = {
-    Comparison.EQUAL: "==",
-    Comparison.DIFFERENT: "!=",
-    Comparison.LESS: "<",
-    Comparison.LESS_EQUAL: "<=",
-    Comparison.GREATER: ">",
-    Comparison.GREATER_EQUAL: ">=",
+    ir.Comparison.EQUAL: "==",
+    ir.Comparison.DIFFERENT: "!=",
+    ir.Comparison.LESS: "<",
+    ir.Comparison.LESS_EQUAL: "<=",
+    ir.Comparison.GREATER: ">",
+    ir.Comparison.GREATER_EQUAL: ">=",
 }
 
 
-def _emit_compare(part: Compare, context: Context) -> str:
+def _emit_compare(part: ir.Compare, context: Context) -> str:
     operator = _COMPARISONS[part.comparison]
     if isinstance(part.left.type, MapType):
         key, same = fresh_name("k"), fresh_name("q")
@@ -267,16 +232,18 @@ def _emit_compare(part: Compare, context: Context) -> str:
     return f"({emit_expression(part.left, context)} {operator} {emit_expression(part.right, context)})"
 
 
-def _emit_arithmetic(part: Arithmetic, context: Context) -> str:
+def _emit_arithmetic(part: ir.Arithmetic, context: Context) -> str:
     left, right = emit_expression(part.left, context), emit_expression(part.right, context)
     match part.operator:
-        case Operator.TIMES if not all(isinstance(operand, Constant | Size) for operand in (part.left, part.right)):
+        case ir.Operator.TIMES if not all(
+            isinstance(operand, ir.Constant | ir.Size) for operand in (part.left, part.right)
+        ):
             return f"times({left}, {right})"
-        case Operator.PLUS | Operator.MINUS | Operator.TIMES:
+        case ir.Operator.PLUS | ir.Operator.MINUS | ir.Operator.TIMES:
             return f"({left} {part.operator.value} {right})"
-        case Operator.MINIMUM | Operator.MAXIMUM:
+        case ir.Operator.MINIMUM | ir.Operator.MAXIMUM:
             a, b = fresh_name("a"), fresh_name("b")
-            operator = "<" if part.operator is Operator.MINIMUM else ">"
+            operator = "<" if part.operator is ir.Operator.MINIMUM else ">"
             return f"({{ int64_t {a} = {left}, {b} = {right}; {a} {operator} {b} ? {a} : {b}; }})"
         case _:
             assert_never(part.operator)

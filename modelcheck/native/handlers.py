@@ -16,38 +16,9 @@ from oneleader.modelcheck.native.rows import emit_set_bit, flat_cell
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, local_name, to_code
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Entry,
-    Event,
-    Expression,
-    For,
-    Handler,
-    If,
-    Let,
-    Local,
-    OnAction,
-    OnInput,
-    OnMessage,
-    OnStart,
-    OnTimeout,
-    Pass,
-    ProcessKind,
-    Read,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Variable,
-    Wait,
-)
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -114,11 +85,11 @@ class Emitter:
 
     layout: Layout
     bounds: Bounds
-    kind: ProcessKind
+    kind: ir.ProcessKind
     context: Context
     ending: ReturnTemplates = ReturnTemplates()
 
-    def translate(self, part: Expression) -> str:
+    def translate(self, part: ir.Expression) -> str:
         return emit_expression(part, self.context)
 
 
@@ -129,66 +100,66 @@ def take(point: int) -> str:
     return f"taken[{point // 64}] |= UINT64_C(1) << {point % 64};"
 
 
-def emit_block(body: tuple[Statement, ...], emitter: Emitter, point: int) -> str:
+def emit_block(body: tuple[ir.Statement, ...], emitter: Emitter, point: int) -> str:
     lines = []
     for statement in body:
         lines.append(_emit_statement(statement, emitter, point))
-        if isinstance(statement, Let) and isinstance(statement.value.type, MapType):
+        if isinstance(statement, ir.Let) and isinstance(statement.value.type, MapType):
             emitter = _with_map(statement.local, emitter)
     return "\n".join(lines)
 
 
-def _with_map(local: Local, emitter: Emitter) -> Emitter:
+def _with_map(local: ir.Local, emitter: Emitter) -> Emitter:
     maps = {**emitter.context.maps, local.identity: local_name(local)}
     return replace(emitter, context=replace(emitter.context, maps=maps))
 
 
-def _emit_statement(statement: Statement, emitter: Emitter, point: int) -> str:
+def _emit_statement(statement: ir.Statement, emitter: Emitter, point: int) -> str:
     match statement:
-        case If():
+        case ir.If():
             text = ""
             for arm in statement.arms:
                 body = f"{{ {take(point)} {take(arm.point)}\n{emit_block(arm.body, emitter, arm.point)}\n}}"
                 text += f"if ({emitter.translate(arm.condition)}) {body} else " if arm.condition is not None else body
             return text.removesuffix(" else ")
-        case Assign():
+        case ir.Assign():
             return f"{_emit_assign(statement, emitter)} {take(point)}"
-        case Send():
+        case ir.Send():
             name = fresh_name("to")
             receiver = emitter.translate(statement.receiver)
             sent = _emit_send(statement.message, statement.arguments, name, emitter)
             return f"{{ int64_t {name} = {receiver}; if ({name} >= 0) {{ {sent} }} }} {take(point)}"
-        case Broadcast():
+        case ir.Broadcast():
             return f"{_emit_broadcast(statement, emitter)} {take(point)}"
-        case Reset():
+        case ir.Reset():
             return f"set_{emitter.kind.name}___armed_{statement.timer}(y, 1); {take(point)}"
-        case Stop():
+        case ir.Stop():
             return f"set_{emitter.kind.name}___armed_{statement.timer}(y, 0); {take(point)}"
-        case Let():
+        case ir.Let():
             return _emit_let(statement.local, statement.value, emitter)
-        case For():
+        case ir.For():
             assert isinstance(statement.variable.type, ProcessType)
             size = emitter.layout.model.size(statement.variable.type.kind)
             body = emit_block(statement.body, emitter, point)
             loop = emit_set_loop(local_name(statement.variable), emitter.translate(statement.domain), size, body)
             return f"{{ {loop} }}"
-        case Call():
+        case ir.Call():
             return _emit_call(statement, emitter, point)
-        case Pass():
+        case ir.Pass():
             return take(point)
-        case Assert():
+        case ir.Assert():
             return f"if (!{emitter.translate(statement.condition)}) goto failed; {take(point)}"
-        case Unreachable():
+        case ir.Unreachable():
             return "goto failed;"
-        case Wait():
+        case ir.Wait():
             return emitter.ending.idle
-        case Choose():
+        case ir.Choose():
             raise TypeError("what is chosen is an argument")
         case _:
             assert_never(statement)
 
 
-def _emit_let(local: Local, value: Expression, emitter: Emitter) -> str:
+def _emit_let(local: ir.Local, value: ir.Expression, emitter: Emitter) -> str:
     name = local_name(local)
     if isinstance(value.type, MapType):
         size = emitter.layout.model.size(value.type.key.kind)
@@ -201,7 +172,7 @@ def _emit_let(local: Local, value: Expression, emitter: Emitter) -> str:
     return f"{c_type(value.type)} {name} = {emitter.translate(value)}; (void){name};"
 
 
-def _emit_call(statement: Call, emitter: Emitter, point: int) -> str:
+def _emit_call(statement: ir.Call, emitter: Emitter, point: int) -> str:
     procedure = emitter.layout.model.protocol.procedure(statement.procedure)
     lines = []
     inner = emitter
@@ -214,13 +185,13 @@ def _emit_call(statement: Call, emitter: Emitter, point: int) -> str:
     return "{\n" + "\n".join(lines) + emit_block(procedure.body, inner, point) + "\n}"
 
 
-def _emit_range_check(value: str, of: Type, source: Expression | None) -> str:
+def _emit_range_check(value: str, of: Type, source: ir.Expression | None) -> str:
     """Return C code that fails the step if a value is outside the range of its type."""
     optional = isinstance(of, OptionType)
     inner = of.of if isinstance(of, OptionType) else of
     match inner:
         case NatType():
-            if isinstance(source, Read | Entry) and _is_nat(source.type):
+            if isinstance(source, ir.Read | ir.Entry) and _is_nat(source.type):
                 return ""  # It was range-checked when it was stored.
             test = f"{value} < 0"
         case IntType(low, high):
@@ -236,7 +207,7 @@ def _is_nat(of: Type) -> bool:
     return isinstance(of.of if isinstance(of, OptionType) else of, NatType)
 
 
-def _emit_assign(statement: Assign, emitter: Emitter) -> str:
+def _emit_assign(statement: ir.Assign, emitter: Emitter) -> str:
     variable = emitter.kind.variable(statement.variable)
     assert emitter.context.mine is not None
     target = emitter.context.mine[variable.name]
@@ -274,7 +245,7 @@ class _MessageArguments(NamedTuple):
     fit_condition: str
 
 
-def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Emitter) -> _MessageArguments:
+def _emit_arguments(message: str, arguments: tuple[ir.Expression, ...], emitter: Emitter) -> _MessageArguments:
     """Return C declarations of a message's arguments, their codes, and a condition that all of them fit.
 
     If an argument exceeds its cap, the step is marked as beyond a bound and the message is not sent.
@@ -297,7 +268,7 @@ def _emit_arguments(message: str, arguments: tuple[Expression, ...], emitter: Em
     return _MessageArguments(" ".join(lines), codes, " && ".join(fits) or "1")
 
 
-def _emit_send(message: str, arguments: tuple[Expression, ...], receiver: str, emitter: Emitter) -> str:
+def _emit_send(message: str, arguments: tuple[ir.Expression, ...], receiver: str, emitter: Emitter) -> str:
     declarations, codes, fits = _emit_arguments(message, arguments, emitter)
     return f"{declarations} if ({fits}) {{ {_emit_enqueue(message, codes, receiver, emitter)} }}"
 
@@ -319,7 +290,7 @@ def _emit_enqueue(message: str, codes: list[str], receiver: str, emitter: Emitte
     return f"overflow |= !put_{emitter.kind.name}___{kind}(y, {receiver}, {emit_number(first)} + {index});"
 
 
-def _emit_broadcast(statement: Broadcast, emitter: Emitter) -> str:
+def _emit_broadcast(statement: ir.Broadcast, emitter: Emitter) -> str:
     layout = emitter.layout
     sending = layout.sending(statement.message)
     assert sending is not None
@@ -346,27 +317,27 @@ class EventFunction:
     """The C function for one event. Its parameters are those of the event, preceded by the sender for a message."""
 
     name: str
-    kind: ProcessKind
-    handlers: tuple[Handler, ...]
+    kind: ir.ProcessKind
+    handlers: tuple[ir.Handler, ...]
     parameters: tuple[Type, ...]
 
 
-def is_same_event(one: Event, other: Event) -> bool:
+def is_same_event(one: ir.Event, other: ir.Event) -> bool:
     match one, other:
-        case (OnMessage(), OnMessage()):
+        case (ir.OnMessage(), ir.OnMessage()):
             return one.message == other.message
-        case (OnInput(), OnInput()):
+        case (ir.OnInput(), ir.OnInput()):
             return one.name == other.name
         case _:
             return one == other
 
 
-def iter_assigned_variables(body: tuple[Statement, ...], emitter: Emitter) -> Iterator[str]:
+def iter_assigned_variables(body: tuple[ir.Statement, ...], emitter: Emitter) -> Iterator[str]:
     """Yield the variables that `body` assigns, including those in the procedures that it calls."""
     for statement in walk_nodes(body):
-        if isinstance(statement, Assign):
+        if isinstance(statement, ir.Assign):
             yield statement.variable
-        elif isinstance(statement, Call):
+        elif isinstance(statement, ir.Call):
             yield from iter_assigned_variables(
                 emitter.layout.model.protocol.procedure(statement.procedure).body, emitter
             )
@@ -412,8 +383,8 @@ def emit_event_function(function: EventFunction, emitter: Emitter) -> str:
             f"{emitter.bounds.index(f'channel <= {emitter.layout.model.channel}')};\n"
         )
     event = function.handlers[0].event
-    if isinstance(event, OnAction | OnInput) or (
-        isinstance(event, OnMessage) and emitter.layout.model.network.is_growing_set
+    if isinstance(event, ir.OnAction | ir.OnInput) or (
+        isinstance(event, ir.OnMessage) and emitter.layout.model.network.is_growing_set
     ):
         lines.append(f"    {ending.idle} /* no handler runs, so the state is unchanged */")
     lines += [
@@ -442,15 +413,15 @@ def _emit_choosing_handler(
     chosen = tuple(choice.local for choice in handler.choices)
     name = f"{function.name}___{position}"
     match handler.event:
-        case OnMessage():
-            event: Event = replace(handler.event, parameters=(*handler.event.parameters, *chosen))
-        case OnInput():
+        case ir.OnMessage():
+            event: ir.Event = replace(handler.event, parameters=(*handler.event.parameters, *chosen))
+        case ir.OnInput():
             event = replace(handler.event, parameters=(*handler.event.parameters, *chosen))
-        case OnStart() | OnTimeout() | OnAction():
-            event = OnInput(name, chosen)
+        case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
+            event = ir.OnInput(name, chosen)
         case _:
             assert_never(handler.event)
-    rest = tuple(statement for statement in handler.body if not isinstance(statement, Choose))
+    rest = tuple(statement for statement in handler.body if not isinstance(statement, ir.Choose))
     plain_handler = replace(handler, event=event, guard=None, body=rest)
     helper = EventFunction(
         name, function.kind, (plain_handler,), (*function.parameters, *(local.type for local in chosen))
@@ -471,13 +442,13 @@ def _emit_choosing_handler(
     return emit_event_function(helper, emitter), loops
 
 
-def _emit_bindings(event: Event) -> Iterator[str]:
+def _emit_bindings(event: ir.Event) -> Iterator[str]:
     match event:
-        case OnMessage():
+        case ir.OnMessage():
             locals_ = (event.sender, *event.parameters)
-        case OnInput():
+        case ir.OnInput():
             locals_ = event.parameters
-        case OnStart() | OnTimeout() | OnAction():
+        case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
             return
         case _:
             assert_never(event)
@@ -485,7 +456,7 @@ def _emit_bindings(event: Event) -> Iterator[str]:
         yield f"    {c_type(local.type)} {local_name(local)} = x{i}; (void){local_name(local)};"
 
 
-def emit_load(variable: Variable, emitter: Emitter) -> str:
+def emit_load(variable: ir.Variable, emitter: Emitter) -> str:
     """Return a C declaration that loads a variable from row `y`."""
     of = variable.type
     getter = f"{emitter.kind.name}__{variable.name}"
@@ -503,7 +474,7 @@ def _emit_limit(cap: int, lower: int | None) -> str:
     return f"LIMIT({', '.join(map(emit_number, limits))})"
 
 
-def _emit_store(variable: Variable, emitter: Emitter) -> str:
+def _emit_store(variable: ir.Variable, emitter: Emitter) -> str:
     """Return C code that stores a variable back into row `y`.
 
     A value beyond its bound ends the step, so the first such variable determines which bound is reported.

@@ -18,20 +18,8 @@ from oneleader.modelcheck.proof.encode.quorums import encode_set_predicate
 from oneleader.modelcheck.proof.encode.setting import Setting, process_sort
 from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic, coerce_to_type
 from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.spec import types
 from oneleader.spec.founders import FOUNDERS
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 Formula = Any
 FlatValue = tuple[Formula, ...]
@@ -127,11 +115,11 @@ class TermTranslator:
             self.translate(apply(f"{FOUNDERS}/{kind}", BOOL, process)) for process in self.setting.processes[kind]
         )
 
-    def flatten(self, value: Symbolic, of: Type, *, as_it_is: bool = False) -> FlatValue:
+    def flatten(self, value: Symbolic, of: types.Type, *, as_it_is: bool = False) -> FlatValue:
         """Flatten a value as type `of`. With `as_it_is`, the payload of an absent option is not normalized to 0."""
         match coerce_to_type(value, of):
             case Entries(key, at):
-                assert isinstance(of, MapType)
+                assert isinstance(of, types.MapType)
                 entries = (
                     self.flatten(at(process), of.value, as_it_is=as_it_is) for process in self.setting.processes[key]
                 )
@@ -146,49 +134,49 @@ class TermTranslator:
             case other:
                 assert_never(other)
 
-    def is_of(self, parts: Iterator[Formula], of: Type) -> Formula:
+    def is_of(self, parts: Iterator[Formula], of: types.Type) -> Formula:
         """Consume one value from `parts`, and return a formula that says it is a valid value of type `of`."""
         count = self.setting.size
         match of:
-            case MapType(key, inner):
+            case types.MapType(key, inner):
                 return z3.And([self.is_of(parts, inner) for _ in range(count[key.kind] or 0)])
-            case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
+            case types.SetType(types.ProcessType(kind)) | types.OptionType(types.ProcessType(kind)):
                 inside = [next(parts) for _ in range(count[kind] or 0)]
-                return z3.BoolVal(True) if isinstance(of, SetType) else z3.AtMost(*inside, 1)
-            case OptionType(inner):
+                return z3.BoolVal(True) if isinstance(of, types.SetType) else z3.AtMost(*inside, 1)
+            case types.OptionType(inner):
                 return z3.Implies(next(parts), self.is_of(parts, inner))
-            case BoolType() | NumberType():
+            case types.BoolType() | types.NumberType():
                 next(parts)
                 return z3.BoolVal(True)
-            case EnumType(values):
+            case types.EnumType(values):
                 part = next(parts)
                 return z3.Or([part == self.values.index(value) for value in values])
-            case NatType():
+            case types.NatType():
                 return next(parts) >= 0
-            case IntType(low, high):
+            case types.IntType(low, high):
                 return z3.And(low <= (part := next(parts)), part <= high)
-            case ProcessType(kind):
+            case types.ProcessType(kind):
                 return z3.And((part := next(parts)) >= 0, part < count[kind])
             case _:
                 assert_never(of)
 
-    def decode(self, parts: Iterator[int], of: Type) -> Value:
+    def decode(self, parts: Iterator[int], of: types.Type) -> types.Value:
         """Consume one value of type `of` from the integers of a solver model, and decode it."""
         count = self.setting.size
         match of:
-            case MapType(key, inner):
+            case types.MapType(key, inner):
                 return tuple(self.decode(parts, inner) for _ in range(count[key.kind] or 0))
-            case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
+            case types.SetType(types.ProcessType(kind)) | types.OptionType(types.ProcessType(kind)):
                 inside = frozenset(number for number in range(count[kind] or 0) if next(parts))
-                return inside if isinstance(of, SetType) else min(inside, default=None)
-            case OptionType(inner):
+                return inside if isinstance(of, types.SetType) else min(inside, default=None)
+            case types.OptionType(inner):
                 is_present, payload = next(parts), next(parts)
                 return self.decode(iter((payload,)), inner) if is_present else None
-            case BoolType():
+            case types.BoolType():
                 return bool(next(parts))
-            case EnumType():
+            case types.EnumType():
                 return self.values[next(parts)]
-            case NatType() | IntType() | NumberType() | ProcessType():
+            case types.NatType() | types.IntType() | types.NumberType() | types.ProcessType():
                 return next(parts)
             case _:
                 assert_never(of)

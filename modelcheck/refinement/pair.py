@@ -12,34 +12,13 @@ from oneleader.modelcheck.semantics.properties import (
     ONE_LEADER_PER_TOKEN,
     TOKEN_NEVER_GOES_BACKWARDS,
 )
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.identity import type_form
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.protocol import (
-    Apply,
-    Expression,
-    Fault,
-    MessageQuantification,
-    ProcessKind,
-    PropertyKind,
-    Protocol,
-    Read,
-    Self,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    is_number,
-)
 
 
 class RefinementMappingError(Exception):
@@ -59,7 +38,7 @@ class Pair:
 
     full: Protocol
     core: Protocol
-    seen: Mapping[tuple[str, str], Expression]
+    seen: Mapping[tuple[str, str], ir.Expression]
 
     def sizes(self, size: int) -> tuple[int, ...]:
         """Return the sizes of a model with `size` processes of each type."""
@@ -69,7 +48,7 @@ class Pair:
         """Return whether the core declares a message."""
         return any(declared.name == message for declared in self.core.messages)
 
-    def may_suffer(self, fault: Fault, step: str) -> bool:
+    def may_suffer(self, fault: ir.Fault, step: str) -> bool:
         """Return whether a fault of the core can match the step named `step`.
 
         An unbounded fault can match any step. A bounded one can match only the same fault, and only if the full spec
@@ -91,8 +70,8 @@ def build_refinement_mapping(full: Protocol, core: Protocol) -> Pair:
     """
     if reasons := tuple(_find_incompatibilities(full, core)):
         raise RefinementMappingError(reasons)
-    seen: dict[tuple[str, str], Expression] = {
-        (kind.name, item.name): Read(Self(ProcessType(kind.name)), item.name, item.type)
+    seen: dict[tuple[str, str], ir.Expression] = {
+        (kind.name, item.name): ir.Read(ir.Self(types.ProcessType(kind.name)), item.name, item.type)
         for kind in full.kinds
         for item in kind.variables
     }
@@ -111,7 +90,7 @@ def build_refinement_mapping(full: Protocol, core: Protocol) -> Pair:
             problems.append(f"`{variable.name}` is `{variable.type}` in {core.name}, but `{seen[key].type}` here")
         elif variable.given is not None:
             value = seen[key]
-            own = full.kind(key[0]).variable(value.variable) if isinstance(value, Read) else None
+            own = full.kind(key[0]).variable(value.variable) if isinstance(value, ir.Read) else None
             if own is None or (own.given, type_form(own.type)) != (variable.given, type_form(variable.type)):
                 problems.append(f"`{variable.name}` is `given` in {core.name}; declare it the same way in {full.name}")
     if problems:
@@ -144,24 +123,24 @@ def _find_incompatibilities(full: Protocol, core: Protocol) -> Iterator[str]:
             )
 
 
-def _check_timers(kind: ProcessKind, own: ProcessKind, core: str) -> Iterator[str]:
+def _check_timers(kind: ir.ProcessKind, own: ir.ProcessKind, core: str) -> Iterator[str]:
     for timer in kind.timers:
         if all(candidate.name != timer.name for candidate in own.timers):
             yield f"the timer `{timer.name}` exists only in {core}; replace it there with an `action`"
 
 
-def _is_compatible(actual: Type, expected: Type) -> bool:
+def _is_compatible(actual: types.Type, expected: types.Type) -> bool:
     """Return whether values of type `actual` could have type `expected`. The proof checks that they really do."""
     match expected:
-        case OptionType(inner):
-            return _is_compatible(actual.of if isinstance(actual, OptionType) else actual, inner)
-        case MapType(key, inner):
-            return isinstance(actual, MapType) and actual.key == key and _is_compatible(actual.value, inner)
-        case NatType() | IntType() | NumberType():
-            return is_number(actual)
-        case EnumType():
-            return isinstance(actual, EnumType)
-        case BoolType() | ProcessType() | SetType():
+        case types.OptionType(inner):
+            return _is_compatible(actual.of if isinstance(actual, types.OptionType) else actual, inner)
+        case types.MapType(key, inner):
+            return isinstance(actual, types.MapType) and actual.key == key and _is_compatible(actual.value, inner)
+        case types.NatType() | types.IntType() | types.NumberType():
+            return types.is_number(actual)
+        case types.EnumType():
+            return isinstance(actual, types.EnumType)
+        case types.BoolType() | types.ProcessType() | types.SetType():
             return actual == expected
         case _:
             assert_never(expected)
@@ -175,14 +154,16 @@ def find_inherited_properties(pair: Pair) -> tuple[tuple[str, ...], dict[str, st
     claims = [(claim.name, claim.expression, claim.kind, claim.without) for claim in core.properties]
     if core.leader is not None and core.leader.elected_by is not None:
         if _expand_quorum_condition(pair.full) in (None, _expand_quorum_condition(core)):
-            claims.append((LEADER_HOLDS_QUORUM, core.leader.elected_by, PropertyKind.SAFETY, frozenset()))
+            claims.append((LEADER_HOLDS_QUORUM, core.leader.elected_by, ir.PropertyKind.SAFETY, frozenset()))
         else:
             not_preserved[LEADER_HOLDS_QUORUM] = "the specs define `elected by` or `quorum` differently"
     for name, expression, kind, without in claims:
         match kind:
-            case PropertyKind.REACHABLE | PropertyKind.RECOVERS | PropertyKind.LEADS_TO | PropertyKind.STAYS:
+            case (
+                ir.PropertyKind.REACHABLE | ir.PropertyKind.RECOVERS | ir.PropertyKind.LEADS_TO | ir.PropertyKind.STAYS
+            ):
                 not_preserved[name] = "refinement does not preserve liveness or reachability"
-            case PropertyKind.SAFETY | PropertyKind.INVARIANT | PropertyKind.STEP:
+            case ir.PropertyKind.SAFETY | ir.PropertyKind.INVARIANT | ir.PropertyKind.STEP:
                 if without:
                     not_preserved[name] = "it assumes that some faults do not occur"
                 elif _refers_to_messages(core, expression):
@@ -204,14 +185,14 @@ def _expand_quorum_condition(protocol: Protocol) -> tuple[str, ...] | None:
     ]
     for expression in expressions:
         expressions += [
-            protocol.definition(part.definition).body for part in walk_nodes(expression) if isinstance(part, Apply)
+            protocol.definition(part.definition).body for part in walk_nodes(expression) if isinstance(part, ir.Apply)
         ]
     return tuple(map(show, expressions))
 
 
-def _refers_to_messages(protocol: Protocol, expression: Expression) -> bool:
+def _refers_to_messages(protocol: Protocol, expression: ir.Expression) -> bool:
     return any(
-        isinstance(part, MessageQuantification)
-        or (isinstance(part, Apply) and _refers_to_messages(protocol, protocol.definition(part.definition).body))
+        isinstance(part, ir.MessageQuantification)
+        or (isinstance(part, ir.Apply) and _refers_to_messages(protocol, protocol.definition(part.definition).body))
         for part in walk_nodes(expression)
     )

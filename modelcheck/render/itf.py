@@ -16,19 +16,7 @@ from typing import Any, assert_never
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
+from oneleader.spec import types
 
 
 def render_itf(trace: Trace) -> str:
@@ -134,17 +122,17 @@ def _encode_packet(model: Model, packet: Packet) -> dict[str, Any]:
     }
 
 
-def _encode_value(value: Value, of: Type) -> Any:
+def _encode_value(value: types.Value, of: types.Type) -> Any:
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             return "none" if value is None else _encode_value(value, inner)
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return str(Name(kind, value))
-        case SetType(inner):
+        case types.SetType(inner):
             return _encode_set(_encode_value(element, inner) for element in sorted(value))
-        case MapType(key, inner):
+        case types.MapType(key, inner):
             return _encode_map((_encode_value(at, key), _encode_value(entry, inner)) for at, entry in enumerate(value))
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType():
+        case types.BoolType() | types.EnumType() | types.NatType() | types.IntType() | types.NumberType():
             return _encode_int(value) if isinstance(value, int) and not isinstance(value, bool) else value
         case _:
             assert_never(of)

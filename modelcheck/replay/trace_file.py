@@ -35,22 +35,14 @@ from oneleader.modelcheck.semantics.model import (
     Step,
     StepKind,
 )
+from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import UnsupportedTimingError
 from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.founders import assign_founders, find_founder_variables
 from oneleader.spec.overrides import parse_fairness, parse_faults, parse_timing
-from oneleader.spec.protocol import (
-    Bound,
-    Fault,
-    FaultKind,
-    GivenConstraint,
-    Network,
-    PropertyKind,
-    Protocol,
-    Timing,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.settings import MAX_SIZE
 from oneleader.spec.types import (
     BoolType,
@@ -182,7 +174,7 @@ def _extract_given(model: Model, start: State) -> Beginning:
         for position, variable in enumerate(kind.variables):
             if variable.given is not None:
                 values = tuple(process.values[position] for process in processes)
-                if variable.given is GivenConstraint.DISTINCT and len(set(values)) < len(values):
+                if variable.given is ir.GivenConstraint.DISTINCT and len(set(values)) < len(values):
                     raise TraceError(f"`{variable.name}` must be distinct, but two {kind.name}s have the same value")
                 constants.append(((kind.name, variable.name), values))
     return tuple(constants)
@@ -221,13 +213,13 @@ def _build_model(file: File, protocol: Protocol) -> Model:
             k.name == kind and v.name == variable and is_nat(v.type) for k in protocol.kinds for v in k.variables
         ):
             raise TraceError(f"`bounds` names `{qualified_name}`, which is not a `nat` variable of the spec")
-        bounds.append(Bound(kind, variable, limit))
+        bounds.append(ir.Bound(kind, variable, limit))
     sizes = tuple(file.sizes[kind] for kind in kinds)
     try:
         limits = compute_caps(protocol, sizes, tuple(bounds))
     except SpecError as error:
         raise TraceError(f"the bounds are incomplete: {error}") from None
-    network = Network(file.network.loss, file.network.duplication, file.network.reordering)
+    network = ir.Network(file.network.loss, file.network.duplication, file.network.reordering)
     faults = _parse_faults(file, protocol)
     fair = replace(protocol, fairness=_parse_fairness(file, protocol), timing=_parse_timing(file, protocol))
     try:
@@ -242,7 +234,9 @@ def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
     from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
 
     name = file.shows.property if file.shows is not None else ""
-    claim = next((item for item in protocol.properties if item.name == name and item.kind is PropertyKind.STAYS), None)
+    claim = next(
+        (item for item in protocol.properties if item.name == name and item.kind is ir.PropertyKind.STAYS), None
+    )
     if claim is None:
         raise TraceError(f"`at_rest` is only valid for a `stays` property, and `{name}` is not one")
     timing = str(protocol.timing) if protocol.timing is not None else None
@@ -260,7 +254,7 @@ def _build_bounded_response_model(file: File, protocol: Protocol) -> Model:
     from oneleader.modelcheck.liveness.bounded_response_model import build_timed_protocol
 
     name = file.shows.property if file.shows is not None else ""
-    needs_time_limit = {PropertyKind.RECOVERS: True, PropertyKind.STAYS: False}
+    needs_time_limit = {ir.PropertyKind.RECOVERS: True, ir.PropertyKind.STAYS: False}
     claims = (
         candidate
         for candidate in protocol.properties
@@ -289,7 +283,7 @@ def _parse_fairness(file: File, protocol: Protocol) -> Fairness | None:
         raise TraceError(f"`fairness`: {error}") from None
 
 
-def _parse_timing(file: File, protocol: Protocol) -> Timing | None:
+def _parse_timing(file: File, protocol: Protocol) -> ir.Timing | None:
     if protocol.timing is None or file.timed is None:
         if (protocol.timing is None) is not (file.timed is None):
             raise TraceError("`timed` must be present if and only if the spec is timed")
@@ -302,15 +296,15 @@ def _parse_timing(file: File, protocol: Protocol) -> Timing | None:
         raise TraceError(f"`timed`: {error}") from None
 
 
-def _parse_faults(file: File, protocol: Protocol) -> tuple[Fault, ...]:
+def _parse_faults(file: File, protocol: Protocol) -> tuple[ir.Fault, ...]:
     """Parse the trace's faults, accepting only lists that a spec could declare."""
-    kinds, known = [kind.name for kind in protocol.kinds], {kind.value: kind for kind in FaultKind}
+    kinds, known = [kind.name for kind in protocol.kinds], {kind.value: kind for kind in ir.FaultKind}
     for part in file.faults:
         if part.of is not None and part.of not in kinds:
             raise TraceError(f"`faults`: unknown process type `{part.of}`")
         if part.fault not in known:
             raise TraceError(f"unknown fault `{part.fault}`")
-    faults = tuple(Fault(known[part.fault], part.up_to, of=part.of) for part in file.faults)
+    faults = tuple(ir.Fault(known[part.fault], part.up_to, of=part.of) for part in file.faults)
     declarations = [
         fault.kind.value
         + ("" if fault.of is None else f" of {fault.of}")

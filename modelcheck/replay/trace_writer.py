@@ -19,10 +19,7 @@ from oneleader.modelcheck.semantics.model import (
 )
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import (
-    Fault,
-    OnInput,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -99,7 +96,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
     }
 
 
-def fault_to_json(fault: Fault) -> dict[str, Any]:
+def fault_to_json(fault: ir.Fault) -> dict[str, Any]:
     """Convert a fault to JSON. The key `of` is present only if the fault is limited to one process type."""
     return {"fault": fault.kind.value, "up_to": fault.up_to, **({} if fault.of is None else {"of": fault.of})}
 
@@ -215,6 +212,6 @@ def value_to_json(value: Value, of: Type) -> Any:
 
 def input_types(model: Model, name: str) -> tuple[Type, ...]:
     for handler in model.protocol.handlers:
-        if isinstance(handler.event, OnInput) and handler.event.name == name:
+        if isinstance(handler.event, ir.OnInput) and handler.event.name == name:
             return tuple(parameter.type for parameter in handler.event.parameters)
     raise TraceError(f"the spec has no input `{name}`")

@@ -20,10 +20,7 @@ from oneleader.modelcheck.semantics.properties import (
     quorum_definitions,
 )
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.protocol import (
-    CHECKED_BY_EXPLORATION,
-    Property,
-)
+from oneleader.spec import protocol as ir
 
 
 def decide_exploration(
@@ -88,7 +85,7 @@ def iter_property_results(
         yield PropertyResult(QUORUMS_INTERSECT, STANDARD, STANDARD_TEXTS[QUORUMS_INTERSECT], result)
     liveness_by_name = {liveness_result.claim.name: liveness_result for liveness_result in liveness}
     for declared in model.protocol.properties:
-        if declared.kind in CHECKED_BY_EXPLORATION or not (model.only is None or declared.name in model.only):
+        if declared.kind in ir.CHECKED_BY_EXPLORATION or not (model.only is None or declared.name in model.only):
             continue
         liveness_result = liveness_by_name.get(declared.name)
         result, length = Result.UNDECIDED, None
@@ -100,7 +97,7 @@ def iter_property_results(
         yield PropertyResult(declared.name, kind, declared.description, result, length, without)
 
 
-def _list_excluded_faults(declared: Property | None) -> tuple[str, ...]:
+def _list_excluded_faults(declared: ir.Property | None) -> tuple[str, ...]:
     return () if declared is None else tuple(sorted(kind.value for kind in declared.without))
 
 

@@ -58,22 +58,12 @@ from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
 from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.founders import assign_founders, expand_founder_choices, kind_of
 from oneleader.spec.names import STANDARD_PROPERTIES
-from oneleader.spec.protocol import (
-    LIVENESS_KINDS,
-    Check,
-    Fault,
-    Network,
-    ProcessKind,
-    Property,
-    PropertyKind,
-    Protocol,
-    Row,
-    Timing,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show_value
 from oneleader.spec.size_limits import check_loop_cost
 
@@ -82,7 +72,7 @@ if TYPE_CHECKING:
 
 DEFAULT_CHANNEL = 2
 """The default link capacity in messages. It does not apply to a monotonic message set."""
-REACHABLE = PropertyKind.REACHABLE.value
+REACHABLE = ir.PropertyKind.REACHABLE.value
 PROOF_INVARIANT_SECONDS = 5.0
 """The time limit in seconds for proof-only invariants, unless twice the time spent so far is longer."""
 
@@ -97,11 +87,11 @@ class Options:
 
     limits: Limits = field(default_factory=Limits)
     choice: Choice = field(default_factory=Choice)
-    network: Network | None = None
-    faults: tuple[Fault, ...] | None = None
+    network: ir.Network | None = None
+    faults: tuple[ir.Fault, ...] | None = None
     only: frozenset[str] | None = None
     fairness: Fairness | None = None
-    timing: Timing | None = None
+    timing: ir.Timing | None = None
     sampling: Sampling | None = None
     """The settings for random walks, if they replace the exhaustive search."""
     kept: Path | None = None
@@ -125,7 +115,7 @@ RemarkCallback = Callable[[str], None]
 
 
 def build_model(
-    protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options, claims: frozenset[str] | None = None
+    protocol: Protocol, row: ir.Row, sizes: tuple[int, ...], options: Options, claims: frozenset[str] | None = None
 ) -> Model:
     """Build the model for one size under a row's bounds, with the properties in `claims` (by default all).
 
@@ -155,7 +145,7 @@ def build_model(
     )
 
 
-def build_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
+def build_models(protocol: Protocol, check: ir.Check, options: Options) -> list[Model]:
     """Return the models of a check, in order.
 
     There is one model for each combination of row, size, initial members, `given` constants, and set of faults that
@@ -201,7 +191,7 @@ def build_models(protocol: Protocol, check: Check, options: Options) -> list[Mod
     return _restrict_stays_to_smallest(models)
 
 
-def _select_properties(model: Model) -> tuple[Property, ...]:
+def _select_properties(model: Model) -> tuple[ir.Property, ...]:
     return tuple(claim for claim in model.protocol.properties if model.only is None or claim.name in model.only)
 
 
@@ -214,7 +204,7 @@ def _restrict_stays_to_smallest(models: list[Model]) -> list[Model]:
     restricted = []
     for model in models:
         claims = model.protocol.properties
-        omitted = {claim.name for claim in claims if claim.kind is PropertyKind.STAYS and sum(model.sizes) > fewest}
+        omitted = {claim.name for claim in claims if claim.kind is ir.PropertyKind.STAYS and sum(model.sizes) > fewest}
         if model.only is None or not model.only <= omitted:
             properties = tuple(claim for claim in claims if claim.name not in omitted)
             restricted.append(replace(model, protocol=replace(model.protocol, properties=properties)))
@@ -232,7 +222,7 @@ def _split_proof_invariants(models: list[Model]) -> list[Model]:
     for model in models:
         claims = model.protocol.properties
         proof_names = {
-            claim.name for claim in claims if claim.kind is PropertyKind.INVARIANT and observes_network((claim,))
+            claim.name for claim in claims if claim.kind is ir.PropertyKind.INVARIANT and observes_network((claim,))
         }
         if not proof_names or not model.network.is_growing_set:
             main_models.append(model)
@@ -246,7 +236,7 @@ def _split_proof_invariants(models: list[Model]) -> list[Model]:
 
 def run_check(
     protocol: Protocol,
-    check: Check,
+    check: ir.Check,
     options: Options,
     watch: Watch | None = None,
     notify: ExplorationCallback | None = None,
@@ -254,7 +244,7 @@ def run_check(
     known: Mapping[int, Exploration] = MappingProxyType({}),
     *,
     reuse: bool = False,
-    next_check: Check | None = None,
+    next_check: ir.Check | None = None,
 ) -> Verdict:
     """Run a check, stopping at the first violation or when interrupted.
 
@@ -313,13 +303,13 @@ def run_check(
         return _summarize(protocol, check, models, explorations)
 
 
-def build_interrupted_verdict(protocol: Protocol, check: Check, options: Options) -> Verdict:
+def build_interrupted_verdict(protocol: Protocol, check: ir.Check, options: Options) -> Verdict:
     """Return the verdict of a check that was interrupted before its first search."""
     models = build_models(protocol, check, options)
     return _summarize(protocol, check, models, [_report_interrupted(model) for model in models[:1]])
 
 
-def _summarize(protocol: Protocol, check: Check, models: list[Model], explorations: list[Exploration]) -> Verdict:
+def _summarize(protocol: Protocol, check: ir.Check, models: list[Model], explorations: list[Exploration]) -> Verdict:
     skipped = tuple(describe_sizes(model) for model in models[len(explorations) :])
     coverage = _compute_coverage(
         protocol, [exploration for exploration in explorations if not exploration.model.for_proofs]
@@ -370,7 +360,7 @@ def explore(
                 counterexample = search.trace(search_outcome.violations[0]) if search_outcome.violations else None
         return search_outcome, counterexample, search.remarks
 
-    is_cached = options.kept is not None and any(claim.kind in LIVENESS_KINDS for claim in _select_properties(model))
+    is_cached = options.kept is not None and any(claim.kind in ir.LIVENESS_KINDS for claim in _select_properties(model))
     cache_key = "a search", model, options.choice, limits.max_depth
     outcome, trace, remarks = _run_cached_search(cache_key, run_search) if is_cached else run_search()
     outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
@@ -468,10 +458,12 @@ def _explain_violation(trace: Trace, item: CheckedProperty) -> Violation:
 
 def _invariant_remark(model: Model, hit: Hit | None) -> tuple[str, ...]:
     """Return a remark if the violated property is an `invariant`, because the safety properties may still hold."""
-    if hit is None or hit.checked.declared is None or hit.checked.declared.kind is not PropertyKind.INVARIANT:
+    if hit is None or hit.checked.declared is None or hit.checked.declared.kind is not ir.PropertyKind.INVARIANT:
         return ()
     safety_names = [
-        claim.name for claim in model.protocol.properties if claim.kind in (PropertyKind.SAFETY, PropertyKind.STEP)
+        claim.name
+        for claim in model.protocol.properties
+        if claim.kind in (ir.PropertyKind.SAFETY, ir.PropertyKind.STEP)
     ]
     options = " ".join(f"--property {name}" for name in safety_names)
     hint = f"; to check only those, pass {options}" if safety_names else ""
@@ -564,7 +556,7 @@ def describe_sizes(model: Model) -> str:
     return ", ".join(parts)
 
 
-def describe_given_constants(model: Model, kind: ProcessKind) -> str:
+def describe_given_constants(model: Model, kind: ir.ProcessKind) -> str:
     parts = [
         f"{variable} {', '.join(show_value(value, model.kinds[kind.name].variable(variable).type) for value in values)}"
         for (kind_name, variable), values in model.given

@@ -9,54 +9,9 @@ from operator import add, eq, ge, gt, le, lt, mul, ne, sub
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, link_order, packet_order
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 
 @immutable
@@ -68,9 +23,9 @@ class Scope:
     """
 
     model: Model
-    read: Callable[[Name, str], Value]
+    read: Callable[[Name, str], types.Value]
     me: Name | None
-    locals: Mapping[int, Value]
+    locals: Mapping[int, types.Value]
     state: State | None = None
     after: State | None = None
 
@@ -80,35 +35,43 @@ def build_property_scope(model: Model, state: State, me: Name | None = None, aft
     return Scope(model, make_reader(model, state), me, {}, state, after)
 
 
-def make_reader(model: Model, state: State) -> Callable[[Name, str], Value]:
-    def read(process: Name, variable: str) -> Value:
+def make_reader(model: Model, state: State) -> Callable[[Name, str], types.Value]:
+    def read(process: Name, variable: str) -> types.Value:
         values = state.processes[model.kind_index[process.kind]][process.number].values
         return values[model.variable_index[process.kind, variable]]
 
     return read
 
 
-def evaluate(expression: Expression, scope: Scope) -> Value:
+def evaluate(expression: ir.Expression, scope: Scope) -> types.Value:
     """Return the value of a well-typed expression. See `spec.types` for the representation of values."""
     return MEANINGS[type(expression)](expression, scope)
 
 
-def compare(comparison: Comparison, left: Value, right: Value) -> bool:
+def compare(comparison: ir.Comparison, left: types.Value, right: types.Value) -> bool:
     return bool(COMPARISONS[comparison](left, right))
 
 
-def apply_operator(operator: Operator, left: int, right: int) -> int:
+def apply_operator(operator: ir.Operator, left: int, right: int) -> int:
     return OPERATIONS[operator](left, right)
 
 
-def kind_of(of: Type) -> str:
+def kind_of(of: types.Type) -> str:
     """Return the process type of a process, an optional process, or a set of processes."""
     match of:
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return kind
-        case OptionType(ProcessType(kind)) | SetType(ProcessType(kind)):
+        case types.OptionType(types.ProcessType(kind)) | types.SetType(types.ProcessType(kind)):
             return kind
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | MapType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.OptionType()
+            | types.MapType()
+        ):
             raise TypeError(f"no process: {of}")
         case _:
             assert_never(of)
@@ -117,62 +80,62 @@ def kind_of(of: Type) -> str:
 # One function for each class of expression ---------------------------------------------------------------------------
 
 
-def _eval_self(_: Self, scope: Scope) -> Value:
+def _eval_self(_: ir.Self, scope: Scope) -> types.Value:
     assert scope.me is not None
     return scope.me.number
 
 
-def _eval_read(expression: Read, scope: Scope) -> Value:
+def _eval_read(expression: ir.Read, scope: Scope) -> types.Value:
     return scope.read(_eval_process(expression.process, scope), expression.variable)
 
 
-def _eval_entry(expression: Entry, scope: Scope) -> Value:
+def _eval_entry(expression: ir.Entry, scope: Scope) -> types.Value:
     return evaluate(expression.map, scope)[evaluate(expression.key, scope)]
 
 
-def _eval_connective(expression: Logical, scope: Scope) -> Value:
+def _eval_connective(expression: ir.Logical, scope: Scope) -> types.Value:
     left = evaluate(expression.left, scope)
     match expression.connective:
-        case Connective.AND:
+        case ir.Connective.AND:
             return left and evaluate(expression.right, scope)
-        case Connective.OR:
+        case ir.Connective.OR:
             return left or evaluate(expression.right, scope)
-        case Connective.IMPLIES:
+        case ir.Connective.IMPLIES:
             return not left or evaluate(expression.right, scope)
         case _:
             assert_never(expression.connective)
 
 
-def _eval_compare(expression: Compare, scope: Scope) -> Value:
+def _eval_compare(expression: ir.Compare, scope: Scope) -> types.Value:
     return compare(expression.comparison, evaluate(expression.left, scope), evaluate(expression.right, scope))
 
 
-def _eval_arithmetic(expression: Arithmetic, scope: Scope) -> Value:
+def _eval_arithmetic(expression: ir.Arithmetic, scope: Scope) -> types.Value:
     return apply_operator(expression.operator, evaluate(expression.left, scope), evaluate(expression.right, scope))
 
 
-def _eval_one_of(expression: OneOf, scope: Scope) -> Value:
+def _eval_one_of(expression: ir.OneOf, scope: Scope) -> types.Value:
     value = evaluate(expression.value, scope)
     return any(evaluate(alternative, scope) == value for alternative in expression.alternatives)
 
 
-def _eval_member(expression: Member, scope: Scope) -> Value:
+def _eval_member(expression: ir.Member, scope: Scope) -> types.Value:
     return evaluate(expression.element, scope) in evaluate(expression.set, scope)
 
 
-def _eval_subset(expression: Subset, scope: Scope) -> Value:
+def _eval_subset(expression: ir.Subset, scope: Scope) -> types.Value:
     return evaluate(expression.left, scope) <= evaluate(expression.right, scope)
 
 
-def _eval_set_of(expression: SetOf, scope: Scope) -> Value:
+def _eval_set_of(expression: ir.SetOf, scope: Scope) -> types.Value:
     return frozenset(evaluate(element, scope) for element in expression.elements)
 
 
-def _eval_everyone(expression: Everyone, scope: Scope) -> Value:
+def _eval_everyone(expression: ir.Everyone, scope: Scope) -> types.Value:
     return frozenset(range(scope.model.size(expression.type.of.kind)))
 
 
-def _eval_filtered(expression: Comprehension, scope: Scope) -> Value:
+def _eval_filtered(expression: ir.Comprehension, scope: Scope) -> types.Value:
     return frozenset(
         element
         for element in evaluate(expression.domain, scope)
@@ -180,36 +143,36 @@ def _eval_filtered(expression: Comprehension, scope: Scope) -> Value:
     )
 
 
-def _eval_set_operation(expression: SetOperation, scope: Scope) -> Value:
+def _eval_set_operation(expression: ir.SetOperation, scope: Scope) -> types.Value:
     left, right = evaluate(expression.left, scope), evaluate(expression.right, scope)
     match expression.operator:
-        case SetOperator.UNION:
+        case ir.SetOperator.UNION:
             return left | right
-        case SetOperator.DIFFERENCE:
+        case ir.SetOperator.DIFFERENCE:
             return left - right
-        case SetOperator.INTERSECTION:
+        case ir.SetOperator.INTERSECTION:
             return left & right
         case _:
             assert_never(expression.operator)
 
 
-def _eval_quantified(expression: Quantification, scope: Scope) -> Value:
+def _eval_quantified(expression: ir.Quantification, scope: Scope) -> types.Value:
     holds = (
         evaluate(expression.body, _bind(scope, expression.variable, element))
         for element in sorted(evaluate(expression.domain, scope))
     )
-    return any(holds) if expression.quantifier is Quantifier.EXISTS else all(holds)
+    return any(holds) if expression.quantifier is ir.Quantifier.EXISTS else all(holds)
 
 
-def _eval_conditional(expression: Conditional, scope: Scope) -> Value:
+def _eval_conditional(expression: ir.Conditional, scope: Scope) -> types.Value:
     return evaluate(expression.yes if evaluate(expression.condition, scope) else expression.no, scope)
 
 
-def _eval_neighbour(expression: Neighbour, scope: Scope) -> Value:
+def _eval_neighbour(expression: ir.Neighbour, scope: Scope) -> types.Value:
     return (evaluate(expression.process, scope) + expression.offset) % scope.model.size(expression.type.kind)
 
 
-def _eval_apply(expression: Apply, scope: Scope) -> Value:
+def _eval_apply(expression: ir.Apply, scope: Scope) -> types.Value:
     definition = scope.model.definitions[expression.definition]
     pairs = zip(definition.parameters, expression.arguments, strict=True)
     arguments = {parameter.identity: evaluate(argument, scope) for parameter, argument in pairs}
@@ -217,32 +180,34 @@ def _eval_apply(expression: Apply, scope: Scope) -> Value:
     return evaluate(definition.body, Scope(scope.model, scope.read, me, arguments, scope.state, scope.after))
 
 
-def _eval_armed(expression: IsArmed, scope: Scope) -> Value:
+def _eval_armed(expression: ir.IsArmed, scope: Scope) -> types.Value:
     assert scope.state is not None
     process = _eval_process(expression.process, scope)
     armed = scope.state.processes[scope.model.kind_index[process.kind]][process.number].armed
     return armed[scope.model.timer_index[process.kind, expression.timer]]
 
 
-def _eval_up(expression: IsUp, scope: Scope) -> Value:
+def _eval_up(expression: ir.IsUp, scope: Scope) -> types.Value:
     assert scope.state is not None
     process = _eval_process(expression.process, scope)
     return scope.state.processes[scope.model.kind_index[process.kind]][process.number].up
 
 
 def _eval_message_or_history_quantifier(
-    expression: MessageQuantification | LeaderQuantification, scope: Scope
-) -> Value:
+    expression: ir.MessageQuantification | ir.LeaderQuantification, scope: Scope
+) -> types.Value:
     holds = (
         evaluate(expression.body, replace(scope, locals={**scope.locals, **bound}))
         for bound in iter_bindings(expression, scope)
     )
-    return any(holds) if expression.quantifier is Quantifier.EXISTS else all(holds)
+    return any(holds) if expression.quantifier is ir.Quantifier.EXISTS else all(holds)
 
 
-def iter_bindings(expression: MessageQuantification | LeaderQuantification, scope: Scope) -> Iterator[dict[int, Value]]:
+def iter_bindings(
+    expression: ir.MessageQuantification | ir.LeaderQuantification, scope: Scope
+) -> Iterator[dict[int, types.Value]]:
     """Yield the bindings of a quantifier over in-flight messages or over the leadership history."""
-    if isinstance(expression, MessageQuantification):
+    if isinstance(expression, ir.MessageQuantification):
         yield from _iter_message_bindings(expression, scope)
         return
     assert scope.state is not None
@@ -250,7 +215,7 @@ def iter_bindings(expression: MessageQuantification | LeaderQuantification, scop
         yield {expression.process.identity: process, expression.token.identity: token}
 
 
-def _iter_message_bindings(expression: MessageQuantification, scope: Scope) -> Iterator[dict[int, Value]]:
+def _iter_message_bindings(expression: ir.MessageQuantification, scope: Scope) -> Iterator[dict[int, types.Value]]:
     """Yield the bindings for each matching in-flight message, or pair of messages."""
     assert scope.state is not None
     queues = (link.queue for link in sorted(scope.state.links, key=link_order))
@@ -278,72 +243,72 @@ def _iter_message_bindings(expression: MessageQuantification, scope: Scope) -> I
             yield _bind_packet(expression, first) | {local.identity: value for local, value in arguments}
 
 
-def _bind_packet(expression: MessageQuantification, packet: Packet) -> dict[int, Value]:
+def _bind_packet(expression: ir.MessageQuantification, packet: Packet) -> dict[int, types.Value]:
     arguments = zip(expression.parameters, packet.arguments, strict=True)
     ends = {expression.sender.identity: packet.sender.number, expression.receiver.identity: packet.receiver.number}
     return {local.identity: value for local, value in arguments} | ends
 
 
-def _eval_next(expression: Next, scope: Scope) -> Value:
+def _eval_next(expression: ir.Next, scope: Scope) -> types.Value:
     assert scope.after is not None
     after = Scope(scope.model, make_reader(scope.model, scope.after), scope.me, scope.locals, scope.after)
     return evaluate(expression.operand, after)
 
 
-COMPARISONS: dict[Comparison, Callable[[Value, Value], object]] = {
-    Comparison.EQUAL: eq,
-    Comparison.DIFFERENT: ne,
-    Comparison.LESS: lt,
-    Comparison.LESS_EQUAL: le,
-    Comparison.GREATER: gt,
-    Comparison.GREATER_EQUAL: ge,
+COMPARISONS: dict[ir.Comparison, Callable[[types.Value, types.Value], object]] = {
+    ir.Comparison.EQUAL: eq,
+    ir.Comparison.DIFFERENT: ne,
+    ir.Comparison.LESS: lt,
+    ir.Comparison.LESS_EQUAL: le,
+    ir.Comparison.GREATER: gt,
+    ir.Comparison.GREATER_EQUAL: ge,
 }
 
-OPERATIONS: dict[Operator, Callable[[int, int], int]] = {
-    Operator.PLUS: add,
-    Operator.MINUS: sub,
-    Operator.TIMES: mul,
-    Operator.MINIMUM: min,
-    Operator.MAXIMUM: max,
+OPERATIONS: dict[ir.Operator, Callable[[int, int], int]] = {
+    ir.Operator.PLUS: add,
+    ir.Operator.MINUS: sub,
+    ir.Operator.TIMES: mul,
+    ir.Operator.MINIMUM: min,
+    ir.Operator.MAXIMUM: max,
 }
 
-MEANINGS: dict[type, Callable[[Any, Scope], Value]] = {
-    Constant: lambda expression, _: expression.value,
-    Local: lambda expression, scope: scope.locals[expression.identity],
-    Self: _eval_self,
-    Read: _eval_read,
-    Entry: _eval_entry,
-    Not: lambda expression, scope: not evaluate(expression.operand, scope),
-    Logical: _eval_connective,
-    Compare: _eval_compare,
-    Arithmetic: _eval_arithmetic,
-    OneOf: _eval_one_of,
-    Member: _eval_member,
-    Subset: _eval_subset,
-    SetOf: _eval_set_of,
-    Everyone: _eval_everyone,
-    Comprehension: _eval_filtered,
-    SetOperation: _eval_set_operation,
-    Size: lambda expression, scope: len(evaluate(expression.set, scope)),
-    Quantification: _eval_quantified,
-    Conditional: _eval_conditional,
-    Neighbour: _eval_neighbour,
-    Apply: _eval_apply,
-    IsArmed: _eval_armed,
-    IsUp: _eval_up,
-    Next: _eval_next,
-    MessageQuantification: _eval_message_or_history_quantifier,
-    LeaderQuantification: _eval_message_or_history_quantifier,
+MEANINGS: dict[type, Callable[[Any, Scope], types.Value]] = {
+    ir.Constant: lambda expression, _: expression.value,
+    ir.Local: lambda expression, scope: scope.locals[expression.identity],
+    ir.Self: _eval_self,
+    ir.Read: _eval_read,
+    ir.Entry: _eval_entry,
+    ir.Not: lambda expression, scope: not evaluate(expression.operand, scope),
+    ir.Logical: _eval_connective,
+    ir.Compare: _eval_compare,
+    ir.Arithmetic: _eval_arithmetic,
+    ir.OneOf: _eval_one_of,
+    ir.Member: _eval_member,
+    ir.Subset: _eval_subset,
+    ir.SetOf: _eval_set_of,
+    ir.Everyone: _eval_everyone,
+    ir.Comprehension: _eval_filtered,
+    ir.SetOperation: _eval_set_operation,
+    ir.Size: lambda expression, scope: len(evaluate(expression.set, scope)),
+    ir.Quantification: _eval_quantified,
+    ir.Conditional: _eval_conditional,
+    ir.Neighbour: _eval_neighbour,
+    ir.Apply: _eval_apply,
+    ir.IsArmed: _eval_armed,
+    ir.IsUp: _eval_up,
+    ir.Next: _eval_next,
+    ir.MessageQuantification: _eval_message_or_history_quantifier,
+    ir.LeaderQuantification: _eval_message_or_history_quantifier,
 }
 
 
-def _eval_process(expression: Expression, scope: Scope) -> Name:
-    if isinstance(expression, Self):
+def _eval_process(expression: ir.Expression, scope: Scope) -> Name:
+    if isinstance(expression, ir.Self):
         assert scope.me is not None
         return scope.me
     return Name(kind_of(expression.type), evaluate(expression, scope))
 
 
-def _bind(scope: Scope, variable: Local, value: Value) -> Scope:
+def _bind(scope: Scope, variable: ir.Local, value: types.Value) -> Scope:
     bound = {**scope.locals, variable.identity: value}
     return Scope(scope.model, scope.read, scope.me, bound, scope.state, scope.after)

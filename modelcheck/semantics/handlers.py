@@ -16,30 +16,7 @@ from oneleader.modelcheck.semantics.model import (
     Packet,
     ProcessState,
 )
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Event,
-    Expression,
-    For,
-    Handler,
-    If,
-    Let,
-    OnAction,
-    OnInput,
-    OnStart,
-    OnTimeout,
-    Pass,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.source import Span
 from oneleader.spec.types import (
     MapType,
@@ -92,11 +69,11 @@ def _make_local_reader(model: Model, me: Name, values: list[Value]) -> Callable[
     return read
 
 
-def _execute(statements: tuple[Statement, ...], run: HandlerExecution, point: int) -> None:
+def _execute(statements: tuple[ir.Statement, ...], run: HandlerExecution, point: int) -> None:
     """Execute statements that belong to the coverage point `point`."""
     for statement in statements:
         match statement:
-            case If():
+            case ir.If():
                 for arm in statement.arms:
                     if arm.condition is None or evaluate(arm.condition, run.scope):
                         # Entering an arm also covers the block that contains the `if`.
@@ -104,32 +81,32 @@ def _execute(statements: tuple[Statement, ...], run: HandlerExecution, point: in
                         _execute(arm.body, run, arm.point)
                         break
                 continue
-            case Assign():
+            case ir.Assign():
                 _assign(statement, run)
-            case Send():
+            case ir.Send():
                 receiver = evaluate(statement.receiver, run.scope)
                 if receiver is not None:
                     _send(statement.message, receiver, statement.arguments, run)
-            case Broadcast():
+            case ir.Broadcast():
                 kind = run.model.messages[statement.message].receiver
                 for receiver in run.model.names[run.model.kind_index[kind]]:
                     if receiver != run.me:
                         _send(statement.message, receiver.number, statement.arguments, run)
-            case Reset():
+            case ir.Reset():
                 if statement.since is not None and not run.armed[run.model.timer_index[run.me.kind, statement.since]]:
                     raise StepError(f"{statement.since} is not armed", statement.span)
                 run.armed[run.model.timer_index[run.me.kind, statement.timer]] = True
-            case Stop():
+            case ir.Stop():
                 run.armed[run.model.timer_index[run.me.kind, statement.timer]] = False
-            case Let():
+            case ir.Let():
                 run.locals[statement.local.identity] = evaluate(statement.value, run.scope)
                 continue
-            case For():
+            case ir.For():
                 for element in sorted(evaluate(statement.domain, run.scope)):
                     run.locals[statement.variable.identity] = element
                     _execute(statement.body, run, point)
                 continue
-            case Call():
+            case ir.Call():
                 procedure = run.model.procedures[statement.procedure]
                 arguments = [evaluate(argument, run.scope) for argument in statement.arguments]
                 for parameter, argument in zip(procedure.parameters, arguments, strict=True):
@@ -140,23 +117,23 @@ def _execute(statements: tuple[Statement, ...], run: HandlerExecution, point: in
                     run.locals[parameter.identity] = argument
                 _execute(procedure.body, run, point)
                 continue
-            case Pass():
+            case ir.Pass():
                 pass
-            case Assert():
+            case ir.Assert():
                 if not evaluate(statement.condition, run.scope):
                     raise StepError(statement.says, statement.span)
-            case Unreachable():
+            case ir.Unreachable():
                 raise StepError(UNREACHABLE_REACHED, statement.span)
-            case Wait():
+            case ir.Wait():
                 raise TypeError("what waits is no step")
-            case Choose():
+            case ir.Choose():
                 continue  # The choice is part of the step and is already bound.
             case _:
                 assert_never(statement)
         run.taken.add(point)
 
 
-def _assign(statement: Assign, run: HandlerExecution) -> None:
+def _assign(statement: ir.Assign, run: HandlerExecution) -> None:
     index = run.model.variable_index[run.me.kind, statement.variable]
     variable = run.kind.variables[index]
     value = evaluate(statement.value, run.scope)
@@ -175,7 +152,7 @@ def _assign(statement: Assign, run: HandlerExecution) -> None:
     run.values[index] = value
 
 
-def _send(message: str, receiver: int, arguments: tuple[Expression, ...], run: HandlerExecution) -> None:
+def _send(message: str, receiver: int, arguments: tuple[ir.Expression, ...], run: HandlerExecution) -> None:
     declared = run.model.messages[message]
     values = tuple(evaluate(argument, run.scope) for argument in arguments)
     for value, (name, of) in zip(values, declared.parameters, strict=True):
@@ -184,13 +161,13 @@ def _send(message: str, receiver: int, arguments: tuple[Expression, ...], run: H
     run.sent.append(Packet(message, run.me, Name(declared.receiver, receiver), values))
 
 
-Candidate = tuple[Handler, dict[int, Value]]
+Candidate = tuple[ir.Handler, dict[int, Value]]
 """A handler of an event, with the event's arguments keyed by the identity of the locals that they bind."""
 
 
-def match_handlers(model: Model, name: Name, event: Event, arguments: tuple[Value, ...] = ()) -> list[Candidate]:
+def match_handlers(model: Model, name: Name, event: ir.Event, arguments: tuple[Value, ...] = ()) -> list[Candidate]:
     """Return the candidate handlers of a start, timeout, action or input."""
-    parameters = event.parameters if isinstance(event, OnInput) else ()
+    parameters = event.parameters if isinstance(event, ir.OnInput) else ()
     bound = {parameter.identity: argument for parameter, argument in zip(parameters, arguments, strict=True)}
     return [(handler, bound) for handler in model.handlers.get((name.kind, event), ())]
 
@@ -230,7 +207,7 @@ def run_handlers(model: Model, name: Name, process: ProcessState, candidates: li
 
 def on_start(model: Model, name: Name, process: ProcessState) -> EventEffect:
     """Run `on start`, the first step of a process after it is created or restarted."""
-    return run_handlers(model, name, process, match_handlers(model, name, OnStart()))
+    return run_handlers(model, name, process, match_handlers(model, name, ir.OnStart()))
 
 
 def on_packet(model: Model, process: ProcessState, packet: Packet) -> EventEffect:
@@ -244,11 +221,11 @@ def on_timeout(model: Model, name: Name, process: ProcessState, timer: str) -> E
     if not process.armed[position]:
         return None
     disarmed = (*process.armed[:position], False, *process.armed[position + 1 :])
-    return run_handlers(model, name, process._replace(armed=disarmed), match_handlers(model, name, OnTimeout(timer)))
+    return run_handlers(model, name, process._replace(armed=disarmed), match_handlers(model, name, ir.OnTimeout(timer)))
 
 
 def on_request(
-    model: Model, name: Name, process: ProcessState, event: OnAction | OnInput, arguments: tuple[Value, ...]
+    model: Model, name: Name, process: ProcessState, event: ir.OnAction | ir.OnInput, arguments: tuple[Value, ...]
 ) -> EventEffect:
     """Run the handler of an action or an input."""
     return run_handlers(model, name, process, match_handlers(model, name, event, arguments))

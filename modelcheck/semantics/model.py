@@ -7,22 +7,9 @@ from enum import Enum
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.instance import Caps, Instance
 from oneleader.spec.lint import reads_of_step
-from oneleader.spec.protocol import (
-    Definition,
-    Event,
-    Fault,
-    FaultKind,
-    Handler,
-    Message,
-    OnAction,
-    OnInput,
-    OnMessage,
-    Procedure,
-    ProcessKind,
-    PropertyKind,
-)
 from oneleader.spec.source import Span
 from oneleader.spec.types import Value
 
@@ -223,48 +210,48 @@ class Model(Instance):
         return {(k.name, t.name): i for k in self.protocol.kinds for i, t in enumerate(k.timers)}
 
     @cached_property
-    def kinds(self) -> dict[str, ProcessKind]:
+    def kinds(self) -> dict[str, ir.ProcessKind]:
         return {kind.name: kind for kind in self.protocol.kinds}
 
     @cached_property
-    def messages(self) -> dict[str, Message]:
+    def messages(self) -> dict[str, ir.Message]:
         return {message.name: message for message in self.protocol.messages}
 
     @cached_property
-    def definitions(self) -> dict[str, Definition]:
+    def definitions(self) -> dict[str, ir.Definition]:
         return {definition.name: definition for definition in self.protocol.definitions}
 
     @cached_property
-    def procedures(self) -> dict[str, Procedure]:
+    def procedures(self) -> dict[str, ir.Procedure]:
         return {procedure.name: procedure for procedure in self.protocol.procedures}
 
     @cached_property
-    def handlers(self) -> dict[tuple[str, Event], tuple[Handler, ...]]:
+    def handlers(self) -> dict[tuple[str, ir.Event], tuple[ir.Handler, ...]]:
         """The handlers of each event other than a message, by process type and event, in declaration order."""
-        by_event: dict[tuple[str, Event], tuple[Handler, ...]] = {}
+        by_event: dict[tuple[str, ir.Event], tuple[ir.Handler, ...]] = {}
         for handler in self.protocol.handlers:
-            if not isinstance(handler.event, OnMessage):
+            if not isinstance(handler.event, ir.OnMessage):
                 key = handler.kind, handler.event
                 by_event[key] = (*by_event.get(key, ()), handler)
         return by_event
 
     @cached_property
-    def receivers(self) -> dict[str, tuple[tuple[Handler, OnMessage], ...]]:
+    def receivers(self) -> dict[str, tuple[tuple[ir.Handler, ir.OnMessage], ...]]:
         """The (handler, event) pairs of each message, in declaration order."""
-        by_message: dict[str, tuple[tuple[Handler, OnMessage], ...]] = dict.fromkeys(self.messages, ())
+        by_message: dict[str, tuple[tuple[ir.Handler, ir.OnMessage], ...]] = dict.fromkeys(self.messages, ())
         for handler in self.protocol.handlers:
-            if isinstance(handler.event, OnMessage):
+            if isinstance(handler.event, ir.OnMessage):
                 by_message[handler.event.message] = (*by_message[handler.event.message], (handler, handler.event))
         return by_message
 
     @cached_property
-    def spontaneous(self) -> dict[str, tuple[OnAction | OnInput, ...]]:
+    def spontaneous(self) -> dict[str, tuple[ir.OnAction | ir.OnInput, ...]]:
         """The actions and inputs of each process type, in declaration order."""
         return {
             kind: tuple(
                 handler.event
                 for handler in self.protocol.handlers
-                if handler.kind == kind and isinstance(handler.event, OnAction | OnInput)
+                if handler.kind == kind and isinstance(handler.event, ir.OnAction | ir.OnInput)
             )
             for kind in self.kinds
         }
@@ -272,12 +259,12 @@ class Model(Instance):
     @cached_property
     def reads_of_steps(self) -> dict[str, frozenset[tuple[str, str]]]:
         """The read set of each step property, by property name."""
-        claims = (claim for claim in self.protocol.properties if claim.kind is PropertyKind.STEP)
+        claims = (claim for claim in self.protocol.properties if claim.kind is ir.PropertyKind.STEP)
         return {claim.name: reads_of_step(self.protocol, claim) for claim in claims}
 
-    def fault(self, kind: FaultKind) -> Fault | None:
+    def fault(self, kind: ir.FaultKind) -> ir.Fault | None:
         return next((f for f in self.faults if f.kind is kind), None)
 
     @property
     def drifts(self) -> bool:
-        return self.fault(FaultKind.DRIFT) is not None
+        return self.fault(ir.FaultKind.DRIFT) is not None

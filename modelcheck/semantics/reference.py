@@ -33,43 +33,19 @@ from oneleader.modelcheck.semantics.model import (
     link_order,
     packet_order,
 )
-from oneleader.spec.protocol import (
-    Choose,
-    Clocks,
-    Event,
-    Fault,
-    FaultKind,
-    Handler,
-    OnAction,
-    OnStart,
-    OnTimeout,
-    ProcessKind,
-    Variable,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 
 # States ----------------------------------------------------------------------------------------------------------
 
 
-def _get_declared_value(model: Model, variable: Variable) -> Value:
-    if isinstance(variable.type, MapType):
+def _get_declared_value(model: Model, variable: ir.Variable) -> types.Value:
+    if isinstance(variable.type, types.MapType):
         return (variable.initial,) * model.size(variable.type.key.kind)
     return variable.initial
 
 
-def _initial_value(model: Model, variable: Variable, name: Name) -> Value:
+def _initial_value(model: Model, variable: ir.Variable, name: Name) -> types.Value:
     if variable.given is not None:
         return model.given_to(name.kind, name.number, variable.name)
     return _get_declared_value(model, variable)
@@ -83,7 +59,7 @@ def process_at_first(model: Model, name: Name) -> ProcessState:
     )
 
 
-def crash_process(model: Model, kind: ProcessKind, state: ProcessState, *, disk: bool, up: bool) -> ProcessState:
+def crash_process(model: Model, kind: ir.ProcessKind, state: ProcessState, *, disk: bool, up: bool) -> ProcessState:
     """Return the state of a process after a crash.
 
     Durable variables are also reset if `disk` is true. `given` constants always survive.
@@ -109,7 +85,7 @@ def take_initial_step(model: Model) -> Successor:
     beyond = None
     for name in (name for names in model.names for name in names):
         start = _apply_event(
-            model, state, Step(StepKind.ACTION, name, "start"), name, match_handlers(model, name, OnStart())
+            model, state, Step(StepKind.ACTION, name, "start"), name, match_handlers(model, name, ir.OnStart())
         )
         taken, sent, beyond = taken | start.taken, sent + start.sent, beyond or start.beyond
         if start.state is None:
@@ -183,16 +159,16 @@ def _with_queues(state: State, queues: dict[tuple[Name, Name], tuple[Packet, ...
 # Bounds ----------------------------------------------------------------------------------------------------------
 
 
-def _max_bounded_number(value: Value, of: Type) -> int:
+def _max_bounded_number(value: types.Value, of: types.Type) -> int:
     """Return the largest number in `value` that is limited only by a bound, or -1 if there is none."""
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             return -1 if value is None else _max_bounded_number(value, inner)
-        case MapType(_, inner):
+        case types.MapType(_, inner):
             return max((_max_bounded_number(entry, inner) for entry in value), default=-1)
-        case BoolType() | EnumType() | IntType() | ProcessType():
+        case types.BoolType() | types.EnumType() | types.IntType() | types.ProcessType():
             return -1
-        case NatType() | NumberType() | SetType():
+        case types.NatType() | types.NumberType() | types.SetType():
             return value if isinstance(value, int) else -1
         case _:
             assert_never(of)
@@ -293,16 +269,16 @@ def _resolve_choices(
 
 def _enumerate_choices(
     run: HandlerExecution,
-    handler: Handler,
-    bound: dict[int, Value],
-    remaining: tuple[Choose, ...],
+    handler: ir.Handler,
+    bound: dict[int, types.Value],
+    remaining: tuple[ir.Choose, ...],
     chosen: tuple[Name, ...],
 ) -> Iterator[tuple[tuple[Name, ...], list[Candidate]]]:
     if not remaining:
         yield chosen, [(handler, bound)]
         return
     first, *rest = remaining
-    assert isinstance(first.local.type, ProcessType)
+    assert isinstance(first.local.type, types.ProcessType)
     for number in sorted(evaluate(first.domain, run.scope)):
         run.locals[first.local.identity] = number
         extended = {**bound, first.local.identity: number}
@@ -368,7 +344,7 @@ def may_receive(model: Model, state: State, packet: Packet) -> bool:
 
 
 def _iter_local_steps(model: Model, state: State) -> Iterator[CandidateStep]:
-    def make_offers(name: Name, before: State, step: Step, event: Event) -> Iterator[CandidateStep]:
+    def make_offers(name: Name, before: State, step: Step, event: ir.Event) -> Iterator[CandidateStep]:
         chooses = any(handler.choices for handler in model.handlers.get((name.kind, event), ()))
         candidates = partial(match_handlers, model, name, event, step.arguments)
         return _iter_event_offers(model, before, step, name, candidates, chooses=chooses)
@@ -382,9 +358,9 @@ def _iter_local_steps(model: Model, state: State) -> Iterator[CandidateStep]:
                 position = model.timer_index[name.kind, timer.name]
                 disarmed = (*process.armed[:position], False, *process.armed[position + 1 :])
                 fired = _with_process(model, state, name, process._replace(armed=disarmed))
-                yield from make_offers(name, fired, Step(StepKind.TIMEOUT, name, timer.name), OnTimeout(timer.name))
+                yield from make_offers(name, fired, Step(StepKind.TIMEOUT, name, timer.name), ir.OnTimeout(timer.name))
         for event in model.spontaneous[name.kind]:
-            if isinstance(event, OnAction):
+            if isinstance(event, ir.OnAction):
                 yield from make_offers(name, state, Step(StepKind.ACTION, name, event.name), event)
             else:
                 universe = [enumerate_values(model, parameter.type) for parameter in event.parameters]
@@ -392,20 +368,20 @@ def _iter_local_steps(model: Model, state: State) -> Iterator[CandidateStep]:
                     yield from make_offers(name, state, Step(StepKind.INPUT, name, event.name, arguments), event)
 
 
-def enumerate_values(model: Model, of: Type) -> list[Value]:
+def enumerate_values(model: Model, of: types.Type) -> list[types.Value]:
     """Return all values of a finite type, in order."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return [False, True]
-        case EnumType():
+        case types.EnumType():
             return list(of.values)
-        case IntType():
+        case types.IntType():
             return list(range(of.low, of.high + 1))
-        case ProcessType(kind):
+        case types.ProcessType(kind):
             return list(range(model.size(kind)))
-        case OptionType(inner):
+        case types.OptionType(inner):
             return [None, *enumerate_values(model, inner)]
-        case NatType() | NumberType() | SetType() | MapType():
+        case types.NatType() | types.NumberType() | types.SetType() | types.MapType():
             raise TypeError(f"{of} is not finite")
         case _:
             assert_never(of)
@@ -413,11 +389,11 @@ def enumerate_values(model: Model, of: Type) -> list[Value]:
 
 def _iter_faults(model: Model, state: State) -> Iterator[CandidateStep]:
     def offer_start(name: Name, before: State, step: Step) -> CandidateStep:
-        return _make_offer(model, before, step, name, lambda: match_handlers(model, name, OnStart()))
+        return _make_offer(model, before, step, name, lambda: match_handlers(model, name, ir.OnStart()))
 
     for fault, spent in _iter_available_faults(model, state):
         kind = fault.kind
-        if kind is FaultKind.PARTITION:
+        if kind is ir.FaultKind.PARTITION:
             for sides in list_partitions(model):
                 if sides != state.sides:
                     yield _make_environment_offer(Step(StepKind.PARTITION, sides=sides), spent._replace(sides=sides))
@@ -428,23 +404,23 @@ def _iter_faults(model: Model, state: State) -> Iterator[CandidateStep]:
             if not process.up or not fault.happens_to(name.kind) or name in model.spared:
                 continue
             match kind:
-                case FaultKind.PAUSE if model.protocol.clocks is not None and not is_paused(model, state, name):
+                case ir.FaultKind.PAUSE if model.protocol.clocks is not None and not is_paused(model, state, name):
                     yield _make_environment_offer(
                         Step(StepKind.PAUSE, name), _set_paused(model, spent, name, paused=True)
                     )
-                case FaultKind.RESTART | FaultKind.DISK_LOSS:
-                    lost = kind is FaultKind.DISK_LOSS
+                case ir.FaultKind.RESTART | ir.FaultKind.DISK_LOSS:
+                    lost = kind is ir.FaultKind.DISK_LOSS
                     restarted = _with_process(
                         model, spent, name, crash_process(model, declared, process, disk=lost, up=True)
                     )
                     offer = offer_start(name, restarted, Step(StepKind.DISK_LOSS if lost else StepKind.RESTART, name))
                     yield offer._replace(taken=partial(_discard_noop_fault, offer.taken, state))
-                case FaultKind.CRASH:
+                case ir.FaultKind.CRASH:
                     down = _with_process(
                         model, spent, name, crash_process(model, declared, process, disk=False, up=False)
                     )
                     yield _make_environment_offer(Step(StepKind.CRASH, name), down)
-                case FaultKind.PAUSE | FaultKind.DRIFT | FaultKind.CUT:
+                case ir.FaultKind.PAUSE | ir.FaultKind.DRIFT | ir.FaultKind.CUT:
                     pass  # A paused process cannot pause again. Drift and message loss need no step here.
                 case _:
                     assert_never(kind)
@@ -459,7 +435,7 @@ def _iter_faults(model: Model, state: State) -> Iterator[CandidateStep]:
         yield _make_environment_offer(Step(StepKind.HEAL), state._replace(sides=()))
 
 
-def _iter_available_faults(model: Model, state: State) -> Iterator[tuple[Fault, State]]:
+def _iter_available_faults(model: Model, state: State) -> Iterator[tuple[ir.Fault, State]]:
     """Yield each fault that can still occur, with the state in which it is counted against its budget."""
     for fault in model.faults:
         if fault.up_to is None:
@@ -508,14 +484,14 @@ def _set_paused(model: Model, state: State, name: Name, *, paused: bool) -> Stat
     return state if pause.lasted is None else _with_value(model, state, name, pause.lasted, 0)
 
 
-def _with_value(model: Model, state: State, name: Name, variable: str, value: Value) -> State:
+def _with_value(model: Model, state: State, name: Name, variable: str, value: types.Value) -> State:
     process = process_state(model, state, name)
     index = model.variable_index[name.kind, variable]
     values = (*process.values[:index], value, *process.values[index + 1 :])
     return _with_process(model, state, name, process._replace(values=values))
 
 
-def advance_clocks(model: Model, state: State, clocks: Clocks) -> State | None:
+def advance_clocks(model: Model, state: State, clocks: ir.Clocks) -> State | None:
     """Return the state one tick later, or None if a deadline blocks the tick.
 
     Time cannot advance while the timer of an unpaused process must fire, a message must be delivered or lost, or a

@@ -33,20 +33,9 @@ from oneleader.modelcheck.trace_validation.causal_order import (
 from oneleader.modelcheck.trace_validation.missing_steps import make_up, needs_unrecorded_step
 from oneleader.modelcheck.trace_validation.mixed_versions import Side
 from oneleader.modelcheck.trace_validation.trace_file import Address, History, Run, Traces, line_from, parse_packet
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    IN_EVERY_STATE,
-    Apply,
-    ElapsedTicks,
-    FaultKind,
-    IsPaused,
-    LeaderQuantification,
-    MessageQuantification,
-    OnInput,
-    Property,
-    PropertyKind,
-    Protocol,
-)
+from oneleader.spec.protocol import Protocol
 
 MAX_CACHED_STEPS = 1_000_000
 """The caches are reused for the next run only while they hold fewer steps than this."""
@@ -132,7 +121,9 @@ class Monitor:
     @cached_property
     def _reads_history(self) -> bool:
         """Whether any checked property reads the leadership history."""
-        return any(isinstance(part, LeaderQuantification) for item in self.judged for part in walk_nodes(item.declared))
+        return any(
+            isinstance(part, ir.LeaderQuantification) for item in self.judged for part in walk_nodes(item.declared)
+        )
 
     @property
     def steps(self) -> int:
@@ -205,20 +196,20 @@ def _count_cached_steps(watch: Monitor) -> int:
 
 def list_unchecked_properties(protocol: Protocol) -> tuple[str, ...]:
     """Return the names of the state and step properties that a monitor cannot check."""
-    kinds = (*IN_EVERY_STATE, PropertyKind.STEP)
+    kinds = (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP)
     return tuple(
         entry.name for entry in protocol.properties if entry.kind in kinds and _cannot_be_judged(protocol, entry)
     )
 
 
-def _cannot_be_judged(protocol: Protocol, declared: Property | None) -> bool:
+def _cannot_be_judged(protocol: Protocol, declared: ir.Property | None) -> bool:
     """Return whether a property reads messages or time, which a monitor does not track, or excludes some faults."""
     whole: list[object] = [declared]
     while whole:
         for part in walk_nodes(whole.pop()):
-            if isinstance(part, MessageQuantification | ElapsedTicks | IsPaused):
+            if isinstance(part, ir.MessageQuantification | ir.ElapsedTicks | ir.IsPaused):
                 return True
-            if isinstance(part, Apply):
+            if isinstance(part, ir.Apply):
                 whole.append(protocol.definition(part.definition).body)
     return declared is not None and bool(declared.without)
 
@@ -230,7 +221,7 @@ def split_step(
 
     If the model has no atomic restart, a restart becomes a crash followed by a recovery.
     """
-    if restart is not StepKind.RESTART or replay.model.fault(FaultKind.RESTART) is not None:
+    if restart is not StepKind.RESTART or replay.model.fault(ir.FaultKind.RESTART) is not None:
         return ((before, after),)
     local = replay.processes[process].local
     declared, held = replay.model.kinds[local.name.kind], local.states.values[before[process]]
@@ -266,8 +257,8 @@ def _iter_possible_steps(replay: ClusterReplay, entry: Progress) -> Iterator[tup
     for timer in model.kinds[name.kind].timers:
         yield Step(StepKind.TIMEOUT, name, timer.name), on_timeout(model, name, state, timer.name)
     for event in model.spontaneous[name.kind]:
-        kind = StepKind.INPUT if isinstance(event, OnInput) else StepKind.ACTION
-        parameters = event.parameters if isinstance(event, OnInput) else ()
+        kind = StepKind.INPUT if isinstance(event, ir.OnInput) else StepKind.ACTION
+        parameters = event.parameters if isinstance(event, ir.OnInput) else ()
         for arguments in product(*(enumerate_values(model, parameter.type) for parameter in parameters)):
             yield Step(kind, name, event.name, arguments), on_request(model, name, state, event, arguments)
     for kind, number in entry.local.list_restarts(entry.state):

@@ -33,36 +33,11 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.modelcheck.traces.trace import Violation
+from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import restore_time_syntax
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.definitions import children
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Apply,
-    Comprehension,
-    Conditional,
-    Connective,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Property,
-    PropertyKind,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-)
 from oneleader.spec.show import merge_quantifiers, show, show_over, show_value
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.types import BoolType
@@ -71,7 +46,7 @@ MAX_WITNESSES = 3
 """The maximum number of additional witnesses listed for a quantifier. The rest are only counted."""
 
 
-def explain(model: Model, claim: Property, state: State, after: State | None = None) -> Violation:
+def explain(model: Model, claim: ir.Property, state: State, after: State | None = None) -> Violation:
     """Explain why a property is false in `state`, or for a `step` property, in the step from `state` to `after`.
 
     Raises:
@@ -94,7 +69,7 @@ def explain(model: Model, claim: Property, state: State, after: State | None = N
     return Violation(claim.name, property_text, tuple(explanation))
 
 
-def explain_witness(model: Model, claim: Property, state: State) -> tuple[str, ...]:
+def explain_witness(model: Model, claim: ir.Property, state: State) -> tuple[str, ...]:
     """Explain why a `reachable` property is true in `state`, in the format of `Violation.clauses`.
 
     Raises:
@@ -118,10 +93,10 @@ class Clause:
     reasons: tuple[str, ...]
 
 
-def explain_conjuncts(model: Model, claim: Property, state: State, after: State | None = None) -> tuple[Clause, ...]:
+def explain_conjuncts(model: Model, claim: ir.Property, state: State, after: State | None = None) -> tuple[Clause, ...]:
     """Evaluate and explain each conjunct of a property in a state, or in a step for a `step` property."""
     scopes = _build_scopes(model, claim, state, after)
-    is_existential = claim.kind is PropertyKind.REACHABLE
+    is_existential = claim.kind is ir.PropertyKind.REACHABLE
     clauses = []
     for part in conjuncts(claim.expression):
         if not scopes:
@@ -156,7 +131,7 @@ def explain_failure(model: Model, failure: Failure) -> Violation:
     return Violation(FAILURE, STANDARD_TEXTS[FAILURE], tuple(clauses))
 
 
-def _build_scopes(model: Model, claim: Property, state: State, after: State | None) -> list[Scope]:
+def _build_scopes(model: Model, claim: ir.Property, state: State, after: State | None) -> list[Scope]:
     """Return one scope for each process that the property applies to, or a single scope for a closed property."""
     if claim.about is None:
         return [build_property_scope(model, state, None, after)]
@@ -214,7 +189,7 @@ _STANDARD_CLAUSES = {
 # Clauses -------------------------------------------------------------------------------------------------------------
 
 
-def _explain_expression(expression: Expression, scope: Scope, value: bool) -> Iterator[str]:
+def _explain_expression(expression: ir.Expression, scope: Scope, value: bool) -> Iterator[str]:
     """Yield sentences that explain why an expression evaluates to `value`, from the outermost inwards."""
     previous_bindings: tuple[str, ...] = ()
     for reason in _find_reasons(expression, scope, value, _format_self_binding(scope)):
@@ -236,37 +211,37 @@ class _Reason:
     sentence: str
 
 
-def _find_reasons(expression: Expression, scope: Scope, value: bool, about: tuple[str, ...]) -> Iterator[_Reason]:
+def _find_reasons(expression: ir.Expression, scope: Scope, value: bool, about: tuple[str, ...]) -> Iterator[_Reason]:
     match expression:
-        case Quantification():
+        case ir.Quantification():
             yield from _explain_quantifier(expression, scope, value, about)
-        case MessageQuantification() | LeaderQuantification():
+        case ir.MessageQuantification() | ir.LeaderQuantification():
             yield from _explain_message_or_leader(expression, scope, value, about)
-        case Not() if not isinstance(expression.operand, Member | OneOf):
+        case ir.Not() if not isinstance(expression.operand, ir.Member | ir.OneOf):
             yield from _find_reasons(expression.operand, scope, not value, about)
-        case Logical(Connective.AND) if not value:
+        case ir.Logical(ir.Connective.AND) if not value:
             # The right operand may be defined only where the left one is true.
             side = expression.right if evaluate(expression.left, scope) else expression.left
             yield from _find_reasons(side, scope, False, about)
-        case Logical(Connective.OR) if value:
+        case ir.Logical(ir.Connective.OR) if value:
             side = expression.left if evaluate(expression.left, scope) else expression.right
             yield from _find_reasons(side, scope, True, about)
-        case Logical(Connective.IMPLIES) if value:
+        case ir.Logical(ir.Connective.IMPLIES) if value:
             if evaluate(expression.left, scope):
                 yield from _find_reasons(expression.right, scope, True, about)
             else:
                 yield from _find_reasons(expression.left, scope, False, about)
-        case Logical(Connective.IMPLIES):
+        case ir.Logical(ir.Connective.IMPLIES):
             yield from _find_reasons(expression.left, scope, True, about)
             yield from _find_reasons(expression.right, scope, False, about)
-        case Logical() if not (_is_plain(expression.left) and _is_plain(expression.right)):
+        case ir.Logical() if not (_is_plain(expression.left) and _is_plain(expression.right)):
             yield from _find_reasons(expression.left, scope, value, about)
             yield from _find_reasons(expression.right, scope, value, about)
-        case Conditional():
+        case ir.Conditional():
             condition_value = bool(evaluate(expression.condition, scope))
             yield from _find_reasons(expression.condition, scope, condition_value, about)
             yield from _find_reasons(expression.yes if condition_value else expression.no, scope, value, about)
-        case Apply() if (expansion := _expand_call(expression, scope)) is not None:
+        case ir.Apply() if (expansion := _expand_call(expression, scope)) is not None:
             yield _Reason(about, _format_sentence(expression, scope, value))
             yield from _find_reasons(expansion.body, expansion.scope, value, expansion.about)
         case _:
@@ -274,7 +249,7 @@ def _find_reasons(expression: Expression, scope: Scope, value: bool, about: tupl
 
 
 def _explain_quantifier(
-    expression: Quantification, scope: Scope, value: bool, about: tuple[str, ...]
+    expression: ir.Quantification, scope: Scope, value: bool, about: tuple[str, ...]
 ) -> Iterator[_Reason]:
     variables, body = merge_quantifiers(expression)
     domain = evaluate(expression.domain, scope)
@@ -282,12 +257,12 @@ def _explain_quantifier(
         replace(scope, locals={**scope.locals, **{v.identity: c for v, c in zip(variables, chosen, strict=True)}})
         for chosen in product(sorted(domain), repeat=len(variables))
     ]
-    if value is (expression.quantifier is Quantifier.FORALL):
+    if value is (expression.quantifier is ir.Quantifier.FORALL):
         # The body is true for all choices or for none, so there is no single witness.
         each = "every" if value else "no"
         names = ", ".join(variable.name for variable in variables)
         values = _collect_values(expression.domain, scope)
-        if not values and not isinstance(expression.domain, Everyone):
+        if not values and not isinstance(expression.domain, ir.Everyone):
             values = {show(expression.domain): show_value(domain, expression.domain.type)}
         yield _Reason(
             about, f"`{show(body)}` is true for {each} {names} in {show(expression.domain)}{_format_values(values)}"
@@ -304,17 +279,17 @@ def _explain_quantifier(
 
 
 def _explain_message_or_leader(
-    expression: MessageQuantification | LeaderQuantification, scope: Scope, value: bool, about: tuple[str, ...]
+    expression: ir.MessageQuantification | ir.LeaderQuantification, scope: Scope, value: bool, about: tuple[str, ...]
 ) -> Iterator[_Reason]:
     """Explain a quantifier over in-flight messages or over the leadership history."""
     matches = (replace(scope, locals={**scope.locals, **bound}) for bound in iter_bindings(expression, scope))
     # Keying by description removes duplicates of an in-flight message.
     choices = {_format_match(expression, choice): choice for choice in matches}
-    if value is (expression.quantifier is Quantifier.FORALL):
+    if value is (expression.quantifier is ir.Quantifier.FORALL):
         if not choices:
             sentence = (
                 "there has never been a leader"
-                if isinstance(expression, LeaderQuantification)
+                if isinstance(expression, ir.LeaderQuantification)
                 else f"no {show_over(expression)} is in flight"
             )
             yield _Reason(about, sentence)
@@ -331,13 +306,13 @@ def _explain_message_or_leader(
         yield _Reason((*about, first), _format_other_witnesses(others))
 
 
-def _format_match(expression: MessageQuantification | LeaderQuantification, choice: Scope) -> str:
+def _format_match(expression: ir.MessageQuantification | ir.LeaderQuantification, choice: Scope) -> str:
     """Format a matched message or leader with its bindings, such as `vote(t = 1) from v = node2 to c = node1`."""
 
-    def bound(*locals: Local) -> str:
+    def bound(*locals: ir.Local) -> str:
         return ", ".join(_format_binding(local, choice) for local in locals)
 
-    if isinstance(expression, LeaderQuantification):
+    if isinstance(expression, ir.LeaderQuantification):
         return f"{bound(expression.process)} led with {bound(expression.token)}"
     ends = f"from {bound(expression.sender)} to {bound(expression.receiver)}"
     how = "beside" if expression.is_beside else "before"
@@ -345,7 +320,7 @@ def _format_match(expression: MessageQuantification | LeaderQuantification, choi
     return f"{expression.message}({bound(*expression.parameters)}) {ends}{later}"
 
 
-def _format_binding(variable: Local, scope: Scope) -> str:
+def _format_binding(variable: ir.Local, scope: Scope) -> str:
     return f"{variable.name} = {show_value(scope.locals[variable.identity], variable.type)}"
 
 
@@ -359,12 +334,12 @@ def _format_other_witnesses(others: list[str]) -> str:
 class _Expansion:
     """The body of a definition, with the scope and bindings of one call."""
 
-    body: Expression
+    body: ir.Expression
     scope: Scope
     about: tuple[str, ...]
 
 
-def _expand_call(expression: Apply, scope: Scope) -> _Expansion | None:
+def _expand_call(expression: ir.Apply, scope: Scope) -> _Expansion | None:
     """Expand a call to a user-written Boolean definition.
 
     Return None for other definitions, such as the built-in majority, whose body would add nothing to the
@@ -380,14 +355,16 @@ def _expand_call(expression: Apply, scope: Scope) -> _Expansion | None:
     return _Expansion(definition.body, within, (*about, *(_format_binding(parameter, within) for parameter in bound)))
 
 
-def _is_plain(expression: Expression) -> bool:
+def _is_plain(expression: ir.Expression) -> bool:
     """Return whether an expression is simple enough to share a sentence with its sibling operands."""
     match expression:
-        case Logical(_, left, right):
+        case ir.Logical(_, left, right):
             return _is_plain(left) and _is_plain(right)
-        case Not(operand):
+        case ir.Not(operand):
             return _is_plain(operand)
-        case Quantification() | MessageQuantification() | LeaderQuantification() | Conditional() | Apply():
+        case (
+            ir.Quantification() | ir.MessageQuantification() | ir.LeaderQuantification() | ir.Conditional() | ir.Apply()
+        ):
             return False
         case _:
             return True
@@ -396,7 +373,7 @@ def _is_plain(expression: Expression) -> bool:
 # Values --------------------------------------------------------------------------------------------------------------
 
 
-def _format_sentence(expression: Expression, scope: Scope, value: bool) -> str:
+def _format_sentence(expression: ir.Expression, scope: Scope, value: bool) -> str:
     return f"`{show(expression)}` is {str(value).lower()}{_format_values(_collect_values(expression, scope))}"
 
 
@@ -404,7 +381,7 @@ def _format_values(values: dict[str, str]) -> str:
     return f" ({', '.join(f'{label} = {value}' for label, value in values.items())})" if values else ""
 
 
-def _collect_values(expression: Expression, scope: Scope) -> dict[str, str]:
+def _collect_values(expression: ir.Expression, scope: Scope) -> dict[str, str]:
     """Return the formatted values that an expression reads, by label and in source order.
 
     Labels use the actual process, as in `node2.term`, instead of the variable that is bound to it.
@@ -419,35 +396,41 @@ class _Read(NamedTuple):
     """A value that an expression reads."""
 
     label: str
-    expression: Expression
+    expression: ir.Expression
     scope: Scope
 
 
-def _read(expression: Expression, scope: Scope) -> Iterator[_Read]:
+def _read(expression: ir.Expression, scope: Scope) -> Iterator[_Read]:
     """Yield a label, a subexpression and its evaluation scope for each value that an expression reads."""
     match expression:
-        case Read(process, variable):
+        case ir.Read(process, variable):
             yield from _read_process(process, scope)
             yield _Read(f"{_resolve_process(process, scope)}.{variable}", expression, scope)
-        case Entry(Read(process, variable), key):
+        case ir.Entry(ir.Read(process, variable), key):
             yield from _read_process(process, scope)
             yield from _read(key, scope)
             key_text = show_value(evaluate(key, scope), key.type)
             yield _Read(f"{_resolve_process(process, scope)}.{variable}[{key_text}]", expression, scope)
-        case IsArmed(process, timer):
+        case ir.IsArmed(process, timer):
             yield from _read_process(process, scope)
             yield _Read(f"{_resolve_process(process, scope)}.armed({timer})", expression, scope)
-        case IsUp(process):
+        case ir.IsUp(process):
             yield from _read_process(process, scope)
             yield _Read(f"up({_resolve_process(process, scope)})", expression, scope)
-        case Next(operand):
+        case ir.Next(operand):
             assert scope.after is not None
             after = replace(scope, read=make_reader(scope.model, scope.after), state=scope.after, after=None)
             for label, part, part_scope in _read(operand, after):
                 yield _Read(f"next({label})", part, part_scope)
-        case Comprehension() | Quantification() | MessageQuantification() | LeaderQuantification() | Neighbour():
+        case (
+            ir.Comprehension()
+            | ir.Quantification()
+            | ir.MessageQuantification()
+            | ir.LeaderQuantification()
+            | ir.Neighbour()
+        ):
             yield _Read(show(expression), expression, scope)
-        case Apply():
+        case ir.Apply():
             for part in expression.arguments:
                 yield from _read(part, scope)
             if not isinstance(expression.type, BoolType):
@@ -457,11 +440,11 @@ def _read(expression: Expression, scope: Scope) -> Iterator[_Read]:
                 yield from _read(part, scope)
 
 
-def _read_process(process: Expression, scope: Scope) -> Iterator[_Read]:
+def _read_process(process: ir.Expression, scope: Scope) -> Iterator[_Read]:
     """Yield the reads needed to evaluate `process`, unless it is just `self` or a local variable."""
-    if not isinstance(process, Self | Local):
+    if not isinstance(process, ir.Self | ir.Local):
         yield from _read(process, scope)
 
 
-def _resolve_process(process: Expression, scope: Scope) -> Name:
+def _resolve_process(process: ir.Expression, scope: Scope) -> Name:
     return Name(kind_of(process.type), evaluate(process, scope))

@@ -11,19 +11,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    TRUE,
-    Term,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    implication,
-    negation,
-    number,
-)
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.encode.values import Entries, Maybe, Members, Symbolic
 from oneleader.modelcheck.translation_validation.effects import Effects
@@ -81,7 +69,7 @@ class Evaluation(ABC):
     module: Module
     effects: Effects
     locals: dict[str, Value]
-    live: Term
+    live: logic.Term
     """The condition under which execution reaches this point without having returned or raised."""
     depth: int
 
@@ -97,28 +85,28 @@ class Evaluation(ABC):
     def at_module_scope(self) -> Evaluation:
         """Return an evaluator for module scope, which has no local variables."""
 
-    def evaluate_condition(self, node: ast.expr) -> Term:
+    def evaluate_condition(self, node: ast.expr) -> logic.Term:
         result = self.evaluate(node)
-        if isinstance(result, Term) and result.sort == BOOL:
+        if isinstance(result, logic.Term) and result.sort == logic.BOOL:
             return result
         raise UnsupportedSourceError("a non-boolean condition", node)
 
     def evaluate(self, node: ast.expr) -> Value:
         match node:
             case ast.Constant(bool(value)):
-                return TRUE if value else FALSE
+                return logic.TRUE if value else logic.FALSE
             case ast.Constant(int(value)):
-                return number(value)
+                return logic.number(value)
             case ast.Constant(str(value)):
                 return StringValue(value)
             case ast.Constant(None):
                 return NoneValue()
             case ast.UnaryOp(ast.USub(), ast.Constant(int(value))) if not isinstance(value, bool):
-                return number(-value)
+                return logic.number(-value)
             case ast.UnaryOp(ast.USub(), operand):
                 return evaluate_negation(self.setting, self.evaluate(operand), node)
             case ast.UnaryOp(ast.Not(), operand):
-                return negation(self.evaluate_condition(operand))
+                return logic.negation(self.evaluate_condition(operand))
             case ast.Name(name) if name in self.locals:
                 return self.locals[name]
             case ast.Name(name):
@@ -136,7 +124,7 @@ class Evaluation(ABC):
             case ast.IfExp(test, body, orelse):
                 holds = self.evaluate_condition(test)
                 yes = self.on(holds, lambda: self.evaluate(body))
-                no = self.on(negation(holds), lambda: self.evaluate(orelse))
+                no = self.on(logic.negation(holds), lambda: self.evaluate(orelse))
                 return select_value(self.setting, holds, yes, no, node)
             case ast.Set(elements) | ast.Tuple(elements):
                 return SequenceValue(tuple(map(self.evaluate, elements)), isinstance(node, ast.Set))
@@ -145,23 +133,23 @@ class Evaluation(ABC):
             case _:
                 raise UnsupportedSourceError(f"a {type(node).__name__}", node)
 
-    def on(self, path: Term, read: Callable[[], Value]) -> Value:
+    def on(self, path: logic.Term, read: Callable[[], Value]) -> Value:
         """Evaluate `read` under an additional path condition."""
         before = self.live
-        self.live = conjunction((before, path))
+        self.live = logic.conjunction((before, path))
         result = read()
         self.live = before
         return result
 
-    def _evaluate_bool_op(self, is_and: bool, operands: Sequence[ast.expr]) -> Term:
+    def _evaluate_bool_op(self, is_and: bool, operands: Sequence[ast.expr]) -> logic.Term:
         """Evaluate `and` or `or` with short-circuiting."""
-        result: list[Term] = []
+        result: list[logic.Term] = []
         for operand in operands:
-            path = conjunction(result if is_and else map(negation, result))
+            path = logic.conjunction(result if is_and else map(logic.negation, result))
             held = self.on(path, lambda operand=operand: self.evaluate_condition(operand))  # type: ignore[misc]
-            assert isinstance(held, Term)
+            assert isinstance(held, logic.Term)
             result.append(held)
-        return conjunction(result) if is_and else disjunction(result)
+        return logic.conjunction(result) if is_and else logic.disjunction(result)
 
     # Calls
 
@@ -186,7 +174,7 @@ class Evaluation(ABC):
                 before = self.effects.fails
                 result = self.run(self.module.source.functions[name], values)
                 if self.effects.fails is not before:
-                    self.live = conjunction((self.live, negation(self.effects.fails)))
+                    self.live = logic.conjunction((self.live, logic.negation(self.effects.fails)))
                 return result
             case ast.Name(name) if name in self.module.messages and not given:
                 return self._build_message(name, keywords, node)
@@ -204,11 +192,11 @@ class Evaluation(ABC):
         """Raise UnsupportedSourceError unless `name` is imported. Its origin is checked in `wiring`."""
         resolve_import(self.module.source.imported, name, node)
 
-    def fail(self, when: Term, node: ast.AST) -> None:
+    def fail(self, when: logic.Term, node: ast.AST) -> None:
         """Record that the step fails here if `when` holds."""
-        if when is not FALSE:
+        if when is not logic.FALSE:
             self.effects.change(node)
-            self.effects.fail(conjunction((self.live, when)))
+            self.effects.fail(logic.conjunction((self.live, when)))
 
     def _build_message(self, name: str, keywords: Sequence[ast.keyword], node: ast.AST) -> MessageValue:
         message, parameters = self.module.messages[name]
@@ -289,7 +277,7 @@ class Evaluation(ABC):
     def _frozenset(self, given: Sequence[ast.expr], node: ast.AST) -> Members:
         match given:
             case []:
-                return Members("", lambda _: FALSE)
+                return Members("", lambda _: logic.FALSE)
             case [ast.Set() as written]:
                 return set_of(self.evaluate(written), node)
             case [ast.GeneratorExp(ast.Name(name), [ast.comprehension(ast.Name(target), domain, conditions, 0)])]:
@@ -297,23 +285,23 @@ class Evaluation(ABC):
                     raise UnsupportedSourceError("a set comprehension that transforms its elements", node)
                 some = require_frozen_set(self.evaluate(domain), node)
                 held = {
-                    process: conjunction(
+                    process: logic.conjunction(
                         (some.has(process), *(self._evaluate_for(target, process, c) for c in conditions))
                     )
                     for process in everyone_of(self.setting, some.kind)
                 }
 
-                def has(process: Term) -> Term:
-                    result = FALSE
+                def has(process: logic.Term) -> logic.Term:
+                    result = logic.FALSE
                     for candidate, inside in held.items():
-                        result = choice(equal(process, candidate), inside, result)
+                        result = logic.choice(logic.equal(process, candidate), inside, result)
                     return result
 
                 return Members(some.kind, has)
             case _:
                 raise UnsupportedSourceError("a set", node)
 
-    def _evaluate_for(self, name: str, process: Term, node: ast.expr) -> Term:
+    def _evaluate_for(self, name: str, process: logic.Term, node: ast.expr) -> logic.Term:
         """Evaluate a condition with `name` bound to one process, rejecting side effects."""
         before, changes = self.locals, self.effects.changes
         self.locals = {**before, name: process}
@@ -323,15 +311,15 @@ class Evaluation(ABC):
             raise UnsupportedSourceError("a side effect while iterating over an unordered set", node)
         return result
 
-    def _evaluate_quantifier(self, every: bool, given: ast.expr, node: ast.AST) -> Term:
+    def _evaluate_quantifier(self, every: bool, given: ast.expr, node: ast.AST) -> logic.Term:
         match given:
             case ast.GeneratorExp(body, [ast.comprehension(ast.Name(target), domain, [], 0)]):
                 some = require_frozen_set(self.evaluate(domain), node)
                 everyone = everyone_of(self.setting, some.kind)
                 parts = [(some.has(process), self._evaluate_for(target, process, body)) for process in everyone]
                 if every:
-                    return conjunction(implication(inside, held) for inside, held in parts)
-                return disjunction(conjunction(part) for part in parts)
+                    return logic.conjunction(logic.implication(inside, held) for inside, held in parts)
+                return logic.disjunction(logic.conjunction(part) for part in parts)
             case _:
                 raise UnsupportedSourceError("a quantifier", node)
 
@@ -342,12 +330,12 @@ class Evaluation(ABC):
                 held = self.evaluate(domain)
                 if not isinstance(held, Entries):
                     raise UnsupportedSourceError("a map", node)
-                kept: dict[Term, Symbolic] = {}
+                kept: dict[logic.Term, Symbolic] = {}
                 before, sent = self.locals, len(self.effects.sent)
                 for process in self.setting.processes[held.key]:
                     self.locals = {**before, target: held.at(process)}
                     entry = self.evaluate(given.elt)
-                    if not isinstance(entry, Term | Members | Maybe | Entries) or len(self.effects.sent) != sent:
+                    if not isinstance(entry, logic.Term | Members | Maybe | Entries) or len(self.effects.sent) != sent:
                         raise UnsupportedSourceError("the entries of a map", node)
                     kept[process] = entry
                 self.locals = before
@@ -356,9 +344,9 @@ class Evaluation(ABC):
                 raise UnsupportedSourceError("a tuple", node)
 
 
-def _look_up(held: Mapping[Term, Symbolic], key: Term, node: ast.AST) -> Symbolic:
+def _look_up(held: Mapping[logic.Term, Symbolic], key: logic.Term, node: ast.AST) -> Symbolic:
     result: Symbolic | None = None
     for candidate, entry in held.items():
-        result = entry if result is None else merge_values(equal(key, candidate), entry, result, node)
+        result = entry if result is None else merge_values(logic.equal(key, candidate), entry, result, node)
     assert result is not None
     return result

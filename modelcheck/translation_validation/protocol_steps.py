@@ -10,21 +10,9 @@ from oneleader.modelcheck.proof.encode.handler_paths import HandlerState, SendEf
 from oneleader.modelcheck.proof.encode.logic import FALSE, TRUE, Term, choice, conjunction, disjunction, negation
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.values import Symbolic, merge_values
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Event,
-    For,
-    Handler,
-    If,
-    Local,
-    OnInput,
-    OnMessage,
-    OnTimeout,
-    Protocol,
-    Reset,
-    Statement,
-    Stop,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import NAT
 
 
@@ -43,7 +31,9 @@ class SymbolicResult:
     """
 
 
-def execute_event(setting: Setting, kind: str, event: Event, me: Term, given: Mapping[int, Symbolic]) -> SymbolicResult:
+def execute_event(
+    setting: Setting, kind: str, event: ir.Event, me: Term, given: Mapping[int, Symbolic]
+) -> SymbolicResult:
     """Execute the first handler of an event whose guard holds. `given` has the event's arguments by position."""
     setting = replace(setting, protocol=_instrument(setting.protocol, kind))
     begun = begin_handler(setting, base_view(setting), kind, me)
@@ -51,7 +41,7 @@ def execute_event(setting: Setting, kind: str, event: Event, me: Term, given: Ma
     notes = {note: FALSE for timer in timers for note in (*_notes(timer), *_origins(timer, timers))}
     notes |= {f"{timer}/from/{timer}": TRUE for timer in timers}
     begun = replace(begun, armed={**begun.armed, **notes})
-    if isinstance(event, OnTimeout):
+    if isinstance(event, ir.OnTimeout):
         begun = replace(begun, armed={**begun.armed, event.timer: FALSE})
     passed: Term = TRUE
     ends: list[tuple[Term, HandlerState]] = []
@@ -94,55 +84,55 @@ def _instrument(protocol: Protocol, kind: str) -> Protocol:
     )
 
 
-def _with_notes(statements: tuple[Statement, ...], timers: Sequence[str]) -> tuple[Statement, ...]:
-    result: list[Statement] = []
+def _with_notes(statements: tuple[ir.Statement, ...], timers: Sequence[str]) -> tuple[ir.Statement, ...]:
+    result: list[ir.Statement] = []
     for statement in statements:
         match statement:
-            case If(arms):
+            case ir.If(arms):
                 arms = tuple(replace(arm, body=_with_notes(arm.body, timers)) for arm in arms)
                 result.append(replace(statement, arms=arms))
-            case For(_, _, body):
+            case ir.For(_, _, body):
                 result.append(replace(statement, body=_with_notes(body, timers)))
-            case Reset(timer, span, since):
+            case ir.Reset(timer, span, since):
                 reset, stopped = _notes(timer)
-                result += [statement, Reset(reset, span), Stop(stopped, span)]
+                result += [statement, ir.Reset(reset, span), ir.Stop(stopped, span)]
                 if since is None:
                     now, *earlier = _origins(timer, timers)
-                    result += [Reset(now, span), *(Stop(note, span) for note in earlier)]
-            case Stop(timer):
+                    result += [ir.Reset(now, span), *(ir.Stop(note, span) for note in earlier)]
+            case ir.Stop(timer):
                 reset, stopped = _notes(timer)
-                result += [statement, Reset(stopped, statement.span), Stop(reset, statement.span)]
+                result += [statement, ir.Reset(stopped, statement.span), ir.Stop(reset, statement.span)]
             case _:
                 result.append(statement)
     return tuple(result)
 
 
-def handlers_of(protocol: Protocol, kind: str, event: Event) -> list[Handler]:
+def handlers_of(protocol: Protocol, kind: str, event: ir.Event) -> list[ir.Handler]:
     wanted = strip_bindings(event)
     return [h for h in protocol.handlers if h.kind == kind and strip_bindings(h.event) == wanted]
 
 
-def strip_bindings(event: Event) -> Event:
+def strip_bindings(event: ir.Event) -> ir.Event:
     """Return an event without the names that a handler binds to its arguments."""
     match event:
-        case OnMessage(message):
+        case ir.OnMessage(message):
             return make_message_event(message)
-        case OnInput(name):
-            return OnInput(name, ())
+        case ir.OnInput(name):
+            return ir.OnInput(name, ())
         case _:
             return event
 
 
-def make_message_event(message: str) -> OnMessage:
+def make_message_event(message: str) -> ir.OnMessage:
     """Return the event of receiving any message with the given name."""
-    return OnMessage(message, (), Local(0, "", NAT))
+    return ir.OnMessage(message, (), ir.Local(0, "", NAT))
 
 
-def _bind_parameters(handler: Handler, event: Event, given: Mapping[int, Symbolic]) -> dict[int, Symbolic]:
+def _bind_parameters(handler: ir.Handler, event: ir.Event, given: Mapping[int, Symbolic]) -> dict[int, Symbolic]:
     """Bind a handler's parameters to `given`, which is indexed by position. A message's sender comes last."""
-    if isinstance(handler.event, OnMessage):
+    if isinstance(handler.event, ir.OnMessage):
         locals_ = [*handler.event.parameters, handler.event.sender]
-    elif isinstance(handler.event, OnInput):
+    elif isinstance(handler.event, ir.OnInput):
         locals_ = [*handler.event.parameters]
     else:
         locals_ = []

@@ -10,21 +10,7 @@ import ast
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from oneleader.modelcheck.proof.encode.logic import (
-    FALSE,
-    NUMBER,
-    TRUE,
-    Term,
-    at_most,
-    choice,
-    conjunction,
-    constant,
-    disjunction,
-    equal,
-    implication,
-    negation,
-    number,
-)
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.setting import Setting, enum_sort, process_sort, sort_of
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
@@ -55,7 +41,7 @@ class StringValue:
 class TimerSet:
     """A set of timers."""
 
-    armed: Mapping[str, Term]
+    armed: Mapping[str, logic.Term]
 
 
 @dataclass(frozen=True)
@@ -75,7 +61,7 @@ class SequenceValue:
 class ConditionalValue:
     """A conditional choice between two values whose type cannot be inferred from the values alone."""
 
-    when: Term
+    when: logic.Term
     yes: Value
     no: Value
 
@@ -104,7 +90,7 @@ class ProcessCount:
 class ProcessOffset:
     """A process number plus a constant offset."""
 
-    process: Term
+    process: logic.Term
     by: int
 
 
@@ -128,7 +114,7 @@ class ObjectValue:
 class OptionalObject:
     """An object if `when` holds, and `None` otherwise."""
 
-    when: Term
+    when: logic.Term
     thing: ObjectValue
 
 
@@ -149,7 +135,7 @@ Value = (
 )
 
 
-def is_process(term: Term) -> bool:
+def is_process(term: logic.Term) -> bool:
     return term.sort.startswith("process/")
 
 
@@ -164,20 +150,20 @@ def as_python(value: Symbolic, of: Type) -> Symbolic:
             return value
 
 
-def offset_process(setting: Setting, process: Term, by: int, kind: str) -> Term:
+def offset_process(setting: Setting, process: logic.Term, by: int, kind: str) -> logic.Term:
     everyone = setting.processes[kind]
     result = everyone[(len(everyone) - 1 + by) % len(everyone)]
     for at in range(len(everyone) - 1):
-        result = choice(equal(process, everyone[at]), everyone[(at + by) % len(everyone)], result)
+        result = logic.choice(logic.equal(process, everyone[at]), everyone[(at + by) % len(everyone)], result)
     return result
 
 
 def combine_sets(operator: ast.operator, left: Members, right: Members, node: ast.AST) -> Members:
-    def has(process: Term) -> Term:
+    def has(process: logic.Term) -> logic.Term:
         one, other = left.has(process), right.has(process)
         if isinstance(operator, ast.BitOr):
-            return disjunction((one, other))
-        return conjunction((one, other if isinstance(operator, ast.BitAnd) else negation(other)))
+            return logic.disjunction((one, other))
+        return logic.conjunction((one, other if isinstance(operator, ast.BitAnd) else logic.negation(other)))
 
     return Members(_unify_kinds(left, right, node), has)
 
@@ -188,77 +174,83 @@ def _unify_kinds(left: Members, right: Members, node: ast.AST) -> str:
     return left.kind or right.kind
 
 
-def evaluate_at_most(setting: Setting, left: Value, right: Value, node: ast.AST) -> Term:
+def evaluate_at_most(setting: Setting, left: Value, right: Value, node: ast.AST) -> logic.Term:
     """Evaluate `left <= right` for numbers, processes or sets. For sets, this is inclusion."""
     left, right = resolve_count(setting, left), resolve_count(setting, right)
-    if isinstance(left, Term) and isinstance(right, Term) and left.sort == right.sort:
-        if left.sort == NUMBER:
-            return at_most(left, right)
+    if isinstance(left, logic.Term) and isinstance(right, logic.Term) and left.sort == right.sort:
+        if left.sort == logic.NUMBER:
+            return logic.at_most(left, right)
         if is_process(left):
             everyone = setting.processes[left.sort.removeprefix("process/")]
             pairs = [(one, other) for at, one in enumerate(everyone) for other in everyone[at:]]
-            return disjunction(conjunction((equal(left, a), equal(right, b))) for a, b in pairs)
+            return logic.disjunction(logic.conjunction((logic.equal(left, a), logic.equal(right, b))) for a, b in pairs)
     one, other = set_of(left, node), set_of(right, node)
     kind = _unify_kinds(one, other, node)
-    return conjunction(implication(one.has(process), other.has(process)) for process in everyone_of(setting, kind))
+    return logic.conjunction(
+        logic.implication(one.has(process), other.has(process)) for process in everyone_of(setting, kind)
+    )
 
 
-def everyone_of(setting: Setting, kind: str) -> tuple[Term, ...]:
+def everyone_of(setting: Setting, kind: str) -> tuple[logic.Term, ...]:
     """Return the processes of a type. The empty set has the type "", which has none."""
     return setting.processes[kind] if kind else ()
 
 
 def resolve_count(setting: Setting, value: Value) -> Value:
-    return number(len(setting.processes[value.kind])) if isinstance(value, ProcessCount) else value
+    return logic.number(len(setting.processes[value.kind])) if isinstance(value, ProcessCount) else value
 
 
-def is_inside(setting: Setting, left: Value, right: Value, node: ast.AST) -> Term:
+def is_inside(setting: Setting, left: Value, right: Value, node: ast.AST) -> logic.Term:
     match left, right:
         case ConditionalValue(when, yes, no), _:
-            return choice(when, is_inside(setting, yes, right, node), is_inside(setting, no, right, node))
+            return logic.choice(when, is_inside(setting, yes, right, node), is_inside(setting, no, right, node))
         case StringValue(timer), TimerSet(armed) if timer in armed:
             return armed[timer]
         case _, SequenceValue(items, is_set) if not (is_set and isinstance(left, Members | Entries)):
-            return disjunction(are_equal(setting, left, item, node) for item in items)
-        case (NoneValue() | OptionalProcess()) | Term(), OptionalProcess():
+            return logic.disjunction(are_equal(setting, left, item, node) for item in items)
+        case (NoneValue() | OptionalProcess()) | logic.Term(), OptionalProcess():
             raise UnsupportedSourceError("a membership test on a non-set", node)
         case OptionalProcess(kind, given), Members(other, has) if other in (kind, ""):
-            return disjunction(conjunction((given(member), has(member))) for member in setting.processes[kind])
+            return logic.disjunction(
+                logic.conjunction((given(member), has(member))) for member in setting.processes[kind]
+            )
         case NoneValue(), Members():
-            return FALSE
-        case Term() as process, Members(kind, has) if is_process(process) and process.sort == process_sort(kind):
+            return logic.FALSE
+        case logic.Term() as process, Members(kind, has) if is_process(process) and process.sort == process_sort(kind):
             return has(process)
-        case Term() as process, Members("", _) if is_process(process):
-            return FALSE
+        case logic.Term() as process, Members("", _) if is_process(process):
+            return logic.FALSE
         case _:
             raise UnsupportedSourceError("a membership test", node)
 
 
-def are_equal(setting: Setting, left: Value, right: Value, node: ast.AST) -> Term:
+def are_equal(setting: Setting, left: Value, right: Value, node: ast.AST) -> logic.Term:
     left, right = resolve_count(setting, left), resolve_count(setting, right)
     match left, right:
         case (ConditionalValue(when, yes, no), other) | (other, ConditionalValue(when, yes, no)):
-            return choice(when, are_equal(setting, yes, other, node), are_equal(setting, no, other, node))
+            return logic.choice(when, are_equal(setting, yes, other, node), are_equal(setting, no, other, node))
         case (NoneValue(), NoneValue()):
-            return TRUE
+            return logic.TRUE
         case (NoneValue(), OptionalProcess(kind, has)) | (OptionalProcess(kind, has), NoneValue()):
-            return conjunction(negation(has(member)) for member in setting.processes[kind])
+            return logic.conjunction(logic.negation(has(member)) for member in setting.processes[kind])
         case (NoneValue(), Maybe(given, _)) | (Maybe(given, _), NoneValue()):
-            return negation(given)
-        case (NoneValue(), (Term() | StringValue())) | ((Term() | StringValue()), NoneValue()):
-            return FALSE
+            return logic.negation(given)
+        case (NoneValue(), (logic.Term() | StringValue())) | ((logic.Term() | StringValue()), NoneValue()):
+            return logic.FALSE
         case (StringValue(one), StringValue(other)):
-            return TRUE if one == other else FALSE
-        case (StringValue(text), Term() as value) | (Term() as value, StringValue(text)):
-            return equal(value, encode_enum_value(setting, text, value.sort, node))
+            return logic.TRUE if one == other else logic.FALSE
+        case (StringValue(text), logic.Term() as value) | (logic.Term() as value, StringValue(text)):
+            return logic.equal(value, encode_enum_value(setting, text, value.sort, node))
         case (StringValue(text), Maybe(given, value)) | (Maybe(given, value), StringValue(text)):
-            return conjunction((given, equal(value, encode_enum_value(setting, text, value.sort, node))))
+            return logic.conjunction((given, logic.equal(value, encode_enum_value(setting, text, value.sort, node))))
         case (UniformMap(kind, item), Entries(key, at)) | (Entries(key, at), UniformMap(kind, item)) if kind == key:
-            return conjunction(are_equal(setting, at(member), item, node) for member in setting.processes[key])
-        case Term(), Term():
-            return equal(left, right) if left.sort == right.sort else _reject_types(node)
-        case (Maybe(given, held), Term() as value) | (Term() as value, Maybe(given, held)):
-            return conjunction((given, equal(held, value))) if held.sort == value.sort else _reject_types(node)
+            return logic.conjunction(are_equal(setting, at(member), item, node) for member in setting.processes[key])
+        case logic.Term(), logic.Term():
+            return logic.equal(left, right) if left.sort == right.sort else _reject_types(node)
+        case (Maybe(given, held), logic.Term() as value) | (logic.Term() as value, Maybe(given, held)):
+            return (
+                logic.conjunction((given, logic.equal(held, value))) if held.sort == value.sort else _reject_types(node)
+            )
         case Maybe(), Maybe():
             return (
                 encode_equal_values(setting, left, right)
@@ -267,23 +259,23 @@ def are_equal(setting: Setting, left: Value, right: Value, node: ast.AST) -> Ter
             )
         case OptionalProcess(kind, has), OptionalProcess(other_kind, _) if kind == other_kind:
             return encode_equal_values(setting, left, right)
-        case (OptionalProcess(kind, has), Term() as value) | (Term() as value, OptionalProcess(kind, has)):
+        case (OptionalProcess(kind, has), logic.Term() as value) | (logic.Term() as value, OptionalProcess(kind, has)):
             return has(value) if value.sort == process_sort(kind) else _reject_types(node)
         case Entries(key, at), Entries(other_key, other_at) if key == other_key:
-            return conjunction(are_equal(setting, at(p), other_at(p), node) for p in setting.processes[key])
+            return logic.conjunction(are_equal(setting, at(p), other_at(p), node) for p in setting.processes[key])
         case _:
             # Compare two sets, either of which may be a literal instead of a `frozenset`.
             some, others = set_of(left, node), set_of(right, node)
             both = everyone_of(setting, _unify_kinds(some, others, node))
-            return conjunction(equal(some.has(member), others.has(member)) for member in both)
+            return logic.conjunction(logic.equal(some.has(member), others.has(member)) for member in both)
 
 
-def _reject_types(node: ast.AST) -> Term:
+def _reject_types(node: ast.AST) -> logic.Term:
     raise UnsupportedSourceError("a comparison of different types", node)
 
 
-def encode_enum_value(setting: Setting, text: str, sort: str, node: ast.AST) -> Term:
-    value = constant(f"value/{text}", sort)
+def encode_enum_value(setting: Setting, text: str, sort: str, node: ast.AST) -> logic.Term:
+    value = logic.constant(f"value/{text}", sort)
     if value not in setting.enumerations.get(sort, ()):
         raise UnsupportedSourceError(f"`{text}`, which is not a value of {sort}", node)
     return value
@@ -300,25 +292,27 @@ def set_of(value: Value, node: ast.AST) -> Members:
     """Convert a frozen set or a set literal of processes to `Members`, or raise UnsupportedSourceError."""
     if not isinstance(value, SequenceValue) or not value.is_set:
         return require_frozen_set(value, node)
-    kinds = {item.sort.removeprefix("process/") for item in value.items if isinstance(item, Term) and is_process(item)}
-    if len(kinds) != 1 or not all(isinstance(item, Term) and is_process(item) for item in value.items):
+    kinds = {
+        item.sort.removeprefix("process/") for item in value.items if isinstance(item, logic.Term) and is_process(item)
+    }
+    if len(kinds) != 1 or not all(isinstance(item, logic.Term) and is_process(item) for item in value.items):
         raise UnsupportedSourceError("a set of values other than processes", node)
-    items = [item for item in value.items if isinstance(item, Term)]
-    return Members(kinds.pop(), lambda p: disjunction(equal(item, p) for item in items))
+    items = [item for item in value.items if isinstance(item, logic.Term)]
+    return Members(kinds.pop(), lambda p: logic.disjunction(logic.equal(item, p) for item in items))
 
 
 def to_optional(setting: Setting, value: Value, kind: str, node: ast.AST) -> OptionalProcess:
     """Convert a value to an optional process of type `kind`, or raise UnsupportedSourceError."""
     match value:
         case NoneValue():
-            return OptionalProcess(kind, lambda _: FALSE)
+            return OptionalProcess(kind, lambda _: logic.FALSE)
         case OptionalProcess(of) if of == kind:
             return value
-        case Term() as process if process.sort == process_sort(kind):
-            return OptionalProcess(kind, lambda other: equal(other, process))
+        case logic.Term() as process if process.sort == process_sort(kind):
+            return OptionalProcess(kind, lambda other: logic.equal(other, process))
         case ConditionalValue(when, yes, no):
             one, other = to_optional(setting, yes, kind, node), to_optional(setting, no, kind, node)
-            return OptionalProcess(kind, lambda p: choice(when, one.has(p), other.has(p)))
+            return OptionalProcess(kind, lambda p: logic.choice(when, one.has(p), other.has(p)))
         case _:
             raise UnsupportedSourceError(f"a value other than a {kind} or None", node)
 
@@ -337,7 +331,7 @@ def coerce_to_type(setting: Setting, value: Value, of: Type, node: ast.AST) -> S
         case OptionType(inner), Maybe(given, held):
             return Maybe(given, to_scalar(setting, held, inner, node))
         case OptionType(inner), _:
-            return Maybe(TRUE, to_scalar(setting, value, inner, node))
+            return Maybe(logic.TRUE, to_scalar(setting, value, inner, node))
         case SetType(ProcessType(kind)), _:
             some = require_frozen_set(value, node)
             if some.kind not in (kind, ""):
@@ -354,11 +348,11 @@ def coerce_to_type(setting: Setting, value: Value, of: Type, node: ast.AST) -> S
             return to_scalar(setting, value, of, node)
 
 
-def to_scalar(setting: Setting, value: Value, of: Type, node: ast.AST) -> Term:
+def to_scalar(setting: Setting, value: Value, of: Type, node: ast.AST) -> logic.Term:
     value = resolve_count(setting, value)
     if isinstance(value, StringValue) and isinstance(of, EnumType):
         return encode_enum_value(setting, value.text, enum_sort(of), node)
-    if not isinstance(value, Term) or isinstance(of, SetType | MapType | OptionType) or value.sort != sort_of(of):
+    if not isinstance(value, logic.Term) or isinstance(of, SetType | MapType | OptionType) or value.sort != sort_of(of):
         raise UnsupportedSourceError(f"a value other than a {of}", node)
     return value
 
@@ -374,16 +368,16 @@ def coerce_like(setting: Setting, value: Value, other: Symbolic, node: ast.AST) 
         case _, OptionalProcess(kind, _):
             return to_optional(setting, value, kind, node)
         case NoneValue(), Maybe(_, held):
-            return Maybe(FALSE, held)
-        case StringValue(text), Term():
+            return Maybe(logic.FALSE, held)
+        case StringValue(text), logic.Term():
             return encode_enum_value(setting, text, other.sort, node)
         case StringValue(text), Maybe(_, held):
-            return Maybe(TRUE, encode_enum_value(setting, text, held.sort, node))
-        case Term(), Maybe():
-            return Maybe(TRUE, value)
+            return Maybe(logic.TRUE, encode_enum_value(setting, text, held.sort, node))
+        case logic.Term(), Maybe():
+            return Maybe(logic.TRUE, value)
         case Members(), Members():
             return Members(_unify_kinds(require_frozen_set(value, node), other, node), value.has)
-        case ((Term() | Maybe() | Entries()), _) if type(value) is type(other):
+        case ((logic.Term() | Maybe() | Entries()), _) if type(value) is type(other):
             return value
         case UniformMap(kind, item), Entries(key, at) if kind == key:
             entry = coerce_like(setting, item, at(setting.processes[kind][0]), node)
@@ -392,36 +386,36 @@ def coerce_like(setting: Setting, value: Value, other: Symbolic, node: ast.AST) 
             raise UnsupportedSourceError("two values of incompatible types", node)
 
 
-def select_value(setting: Setting, when: Term, yes: Value, no: Value, node: ast.AST) -> Value:
+def select_value(setting: Setting, when: logic.Term, yes: Value, no: Value, node: ast.AST) -> Value:
     """Return `yes` if `when` holds and `no` otherwise, coercing them to a common form."""
-    if when is TRUE or yes is no:
+    if when is logic.TRUE or yes is no:
         return yes
-    if when is FALSE:
+    if when is logic.FALSE:
         return no
     yes, no = resolve_count(setting, yes), resolve_count(setting, no)
     match yes, no:
         case ObjectValue(), NoneValue():
             return OptionalObject(when, yes)
         case NoneValue(), ObjectValue():
-            return OptionalObject(negation(when), no)
+            return OptionalObject(logic.negation(when), no)
         case ((StringValue() | NoneValue() | ConditionalValue()), (StringValue() | NoneValue() | ConditionalValue())):
             return ConditionalValue(when, yes, no)
-        case ((NoneValue() | ConditionalValue()), Term()):
-            return select_value(setting, negation(when), no, yes, node)
-        case Term(), (NoneValue() | ConditionalValue()):
+        case ((NoneValue() | ConditionalValue()), logic.Term()):
+            return select_value(setting, logic.negation(when), no, yes, node)
+        case logic.Term(), (NoneValue() | ConditionalValue()):
             form = (
-                OptionalProcess(yes.sort.removeprefix("process/"), lambda _: FALSE)
+                OptionalProcess(yes.sort.removeprefix("process/"), lambda _: logic.FALSE)
                 if is_process(yes)
-                else Maybe(TRUE, yes)
+                else Maybe(logic.TRUE, yes)
             )
             if isinstance(no, ConditionalValue) and not is_process(yes) and not _may_be_nothing(no):
                 return merge_values(when, yes, coerce_like(setting, no, yes, node), node)
             return merge_values(when, coerce_like(setting, yes, form, node), coerce_like(setting, no, form, node), node)
-        case ((Term() | Members() | Maybe() | Entries()), (Maybe() | OptionalProcess())):
+        case ((logic.Term() | Members() | Maybe() | Entries()), (Maybe() | OptionalProcess())):
             return merge_values(when, coerce_like(setting, yes, no, node), no, node)
-        case _, (Term() | Members() | Maybe() | Entries()) if not isinstance(yes, Maybe | OptionalProcess):
+        case _, (logic.Term() | Members() | Maybe() | Entries()) if not isinstance(yes, Maybe | OptionalProcess):
             return merge_values(when, coerce_like(setting, yes, no, node), no, node)
-        case ((Term() | Members() | Maybe() | Entries()), _):
+        case ((logic.Term() | Members() | Maybe() | Entries()), _):
             return merge_values(when, yes, coerce_like(setting, no, yes, node), node)
         case _:
             raise UnsupportedSourceError("a choice between values of incompatible types", node)
@@ -433,20 +427,22 @@ def _may_be_nothing(value: Value) -> bool:
     return isinstance(value, NoneValue)
 
 
-def merge_values(when: Term, yes: Symbolic, no: Symbolic, node: ast.AST) -> Symbolic:
+def merge_values(when: logic.Term, yes: Symbolic, no: Symbolic, node: ast.AST) -> Symbolic:
     """Return `yes` if `when` holds and `no` otherwise. Both must have the same form."""
     match yes, no:
         case OptionalProcess(kind, has), OptionalProcess(other_kind, other) if kind == other_kind:
-            return OptionalProcess(kind, lambda process: choice(when, has(process), other(process)))
+            return OptionalProcess(kind, lambda process: logic.choice(when, has(process), other(process)))
         case (OptionalProcess(), _) | (_, OptionalProcess()):
             raise UnsupportedSourceError("a set or an optional process", node)
         case Members(_, has), Members(_, other):
-            return Members(_unify_kinds(yes, no, node), lambda process: choice(when, has(process), other(process)))
+            return Members(
+                _unify_kinds(yes, no, node), lambda process: logic.choice(when, has(process), other(process))
+            )
         case Maybe(given, value), Maybe(other_given, other_value) if value.sort == other_value.sort:
-            return Maybe(choice(when, given, other_given), choice(when, value, other_value))
+            return Maybe(logic.choice(when, given, other_given), logic.choice(when, value, other_value))
         case Entries(key, at), Entries(other_key, other_at) if key == other_key:
             return Entries(key, lambda one: merge_values(when, at(one), other_at(one), node))
-        case Term(), Term() if yes.sort == no.sort:
-            return choice(when, yes, no)
+        case logic.Term(), logic.Term() if yes.sort == no.sort:
+            return logic.choice(when, yes, no)
         case _:
             raise UnsupportedSourceError("two values of incompatible types", node)

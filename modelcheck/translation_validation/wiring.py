@@ -7,23 +7,12 @@ from collections.abc import Iterator, Mapping
 from typing import assert_never
 
 from oneleader.modelcheck.translation_validation.source import Source, fields_of
+from oneleader.spec import types
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-)
 
 
 @immutable
@@ -251,42 +240,49 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
 
 def _format_given(constant: Variable) -> str:
     """Return the source text that describes the values of a `given` constant."""
-    values = "(range(2**63),)" if isinstance(constant.type, NatType) else _format_accepted_values(constant.type)
+    values = "(range(2**63),)" if isinstance(constant.type, types.NatType) else _format_accepted_values(constant.type)
     return f"Given{values.removesuffix(')')} distinct={constant.given is GivenConstraint.DISTINCT})"
 
 
-def _format_accepted_values(of: Type) -> str:
+def _format_accepted_values(of: types.Type) -> str:
     """Return the source text that lists the accepted values of an input's argument."""
     actual = []
-    if isinstance(of, OptionType):
+    if isinstance(of, types.OptionType):
         actual, of = ["None"], of.of
     match of:
-        case BoolType():
+        case types.BoolType():
             actual.insert(0, "bool")
-        case EnumType(values):
+        case types.EnumType(values):
             actual.insert(0, f"frozenset({{{', '.join(map(repr, sorted(values)))}}})")
-        case IntType(low, high):
+        case types.IntType(low, high):
             actual.insert(0, f"range({low}, {high + 1})")
-        case ProcessType(of_kind):
+        case types.ProcessType(of_kind):
             actual.insert(0, repr(of_kind))
-        case NatType() | NumberType() | SetType() | MapType():
+        case types.NatType() | types.NumberType() | types.SetType() | types.MapType():
             pass
         case _:
             assert_never(of)
     return f"({', '.join(actual)},)"
 
 
-def _get_process_type(of: Type) -> str | tuple[str, str | None] | None:
+def _get_process_type(of: types.Type) -> str | tuple[str, str | None] | None:
     """Return the process type that a variable refers to. For a map, return those of its keys and its entries."""
     match of:
-        case OptionType(inner):
+        case types.OptionType(inner):
             return _get_process_type(inner)
-        case ProcessType(kind) | SetType(ProcessType(kind)):
+        case types.ProcessType(kind) | types.SetType(types.ProcessType(kind)):
             return kind
-        case MapType(key, inner):
+        case types.MapType(key, inner):
             entries = _get_process_type(inner)
             return key.kind, entries if isinstance(entries, str) else None
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | SetType():
+        case (
+            types.BoolType()
+            | types.EnumType()
+            | types.NatType()
+            | types.IntType()
+            | types.NumberType()
+            | types.SetType()
+        ):
             return None
         case _:
             assert_never(of)
@@ -336,21 +332,21 @@ def _is_field(node: ast.stmt) -> bool:
     return isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
 
 
-def _annotations(of: Type, constants: Mapping[str, ast.expr]) -> set[str]:
+def _annotations(of: types.Type, constants: Mapping[str, ast.expr]) -> set[str]:
     """Return the accepted annotations for a type."""
     match of:
-        case BoolType():
+        case types.BoolType():
             return {"bool"}
-        case EnumType(values):
+        case types.EnumType(values):
             wanted = f"Literal[{', '.join(map(repr, values))}]"
             return {name for name, value in constants.items() if ast.unparse(value) == wanted}
-        case OptionType(inner):
+        case types.OptionType(inner):
             return {f"{annotation} | None" for annotation in _annotations(inner, constants)}
-        case SetType():
+        case types.SetType():
             return {"frozenset[int]"}
-        case MapType(_, inner):
+        case types.MapType(_, inner):
             return {f"tuple[{annotation}, ...]" for annotation in _annotations(inner, constants)}
-        case NatType() | IntType() | NumberType() | ProcessType():
+        case types.NatType() | types.IntType() | types.NumberType() | types.ProcessType():
             return {"int"}
         case _:
             assert_never(of)

@@ -26,20 +26,8 @@ from oneleader.modelcheck.proof.encode.units import Unit
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, State, Step, Successor
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec import types
 from oneleader.spec.protocol import OnAction, OnInput, OnTimeout, ProcessKind
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-)
 
 if TYPE_CHECKING:
     import z3
@@ -373,15 +361,22 @@ def compress_numbers(setting: Setting, state: State, step: Step | None, gap: int
 def _map_numbers(
     setting: Setting, state: State, step: Step | None, to: Callable[[int], int]
 ) -> tuple[State, Step | None]:
-    def value_to(value: Value, of: Type) -> Value:
+    def value_to(value: types.Value, of: types.Type) -> types.Value:
         match of:
-            case NatType():
+            case types.NatType():
                 return to(value)
-            case OptionType(inner):
+            case types.OptionType(inner):
                 return None if value is None else value_to(value, inner)
-            case MapType(_, inner):
+            case types.MapType(_, inner):
                 return tuple(value_to(entry, inner) for entry in value)
-            case BoolType() | EnumType() | IntType() | NumberType() | ProcessType() | SetType():
+            case (
+                types.BoolType()
+                | types.EnumType()
+                | types.IntType()
+                | types.NumberType()
+                | types.ProcessType()
+                | types.SetType()
+            ):
                 return value
             case _:
                 assert_never(of)

@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.bmc.step_templates import (
     step_template,
     take_symbol,
 )
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import Claim, StepClaim
 from oneleader.modelcheck.proof.encode.concrete_states import raw_to_term, state_to_cells, value_to_columns
 from oneleader.modelcheck.proof.encode.fixed_size import (
@@ -31,23 +32,6 @@ from oneleader.modelcheck.proof.encode.fixed_size import (
     GroundTermWriter,
     cell_name,
     insert_step_number,
-)
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    NUMBER,
-    POSITION,
-    TRUE,
-    Term,
-    apply,
-    arithmetic,
-    at_most,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    negation,
-    number,
 )
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.semantics.model import Name, Packet, State, StepKind, packet_order
@@ -101,18 +85,18 @@ class Unrolling:
         for sender, receiver in iter_links(setting):
             for message in setting.protocol.messages:
                 if (message.sender, message.receiver) == (sender.kind, receiver.kind):
-                    position = (POSITION,) if setting.has_positions else ()
+                    position = (logic.POSITION,) if setting.has_positions else ()
                     columns = (*position, *columns_sorts(setting, message.name))
                     yield cell_name(f"sent/{message.name}", BEFORE, (sender.number, receiver.number)), columns
         if setting.protocol.leader is not None:
             for index in range(len(setting.processes[setting.protocol.leader.kind])):
-                yield cell_name("led", BEFORE, (index,)), (NUMBER,)
+                yield cell_name("led", BEFORE, (index,)), (logic.NUMBER,)
 
-    def _initial_link_end(self, sender: Name, receiver: Name) -> Term:
+    def _initial_link_end(self, sender: Name, receiver: Name) -> logic.Term:
         """Return the position of the first message that the run sends on a link."""
         if self.start is not None:
-            return number(0, POSITION)
-        return apply(f"end/{sender.kind}/{receiver.kind}/{sender.number}/{receiver.number}", POSITION)
+            return logic.number(0, logic.POSITION)
+        return logic.apply(f"end/{sender.kind}/{receiver.kind}/{sender.number}/{receiver.number}", logic.POSITION)
 
     def _first_entries(self) -> dict[str, list[Entry]]:
         by_relation: dict[str, list[Entry]] = {name: [] for name, _ in self.relation_names()}
@@ -122,11 +106,11 @@ class Unrolling:
             by_relation[name].append(entry)
         return by_relation
 
-    def _is_taken(self, sender: Name, receiver: Name, moment: int, position: Term) -> Term:
+    def _is_taken(self, sender: Name, receiver: Name, moment: int, position: logic.Term) -> logic.Term:
         """Return the formula that the step at `moment` removes the message at `position` of a link."""
-        place = apply(insert_step_number(f"position!{POSITION}{BEFORE}", moment), POSITION)
-        taken = apply(insert_step_number(take_symbol(sender, receiver, BEFORE), moment), BOOL)
-        return conjunction((taken, equal(position, place)))
+        place = logic.apply(insert_step_number(f"position!{logic.POSITION}{BEFORE}", moment), logic.POSITION)
+        taken = logic.apply(insert_step_number(take_symbol(sender, receiver, BEFORE), moment), logic.BOOL)
+        return logic.conjunction((taken, logic.equal(position, place)))
 
     def _entries_after_step(self, moment: int) -> dict[str, list[Entry]]:
         """Return the entries after the step at `moment`: those that it does not remove, and those that it sends."""
@@ -139,7 +123,9 @@ class Unrolling:
                 if any((sender, receiver) == link_of(setting, c) for c in self.choices if c.takes is not None):
                     by_relation[name] = [
                         Entry(
-                            conjunction((e.present, negation(self._is_taken(sender, receiver, moment, e.columns[0])))),
+                            logic.conjunction(
+                                (e.present, logic.negation(self._is_taken(sender, receiver, moment, e.columns[0])))
+                            ),
                             e.columns,
                         )
                         for e in by_relation[name]
@@ -148,13 +134,15 @@ class Unrolling:
             put = insert_step_number(send_symbol(message, sender_number, receiver_number, index, BEFORE), moment)
             declared = setting.messages[message]
             sender, receiver = Name(declared.sender, sender_number), Name(declared.receiver, receiver_number)
-            columns = [apply(f"{put}.{i}", sort) for i, sort in enumerate(columns_sorts(setting, message))]
+            columns = [logic.apply(f"{put}.{i}", sort) for i, sort in enumerate(columns_sorts(setting, message))]
             if setting.has_positions:
-                ahead = number(moment * POSITIONS_PER_STEP + index, POSITION)
-                columns.insert(0, arithmetic("+", self._initial_link_end(sender, receiver), ahead))
+                ahead = logic.number(moment * POSITIONS_PER_STEP + index, logic.POSITION)
+                columns.insert(0, logic.arithmetic("+", self._initial_link_end(sender, receiver), ahead))
             if self.delay is not None:
-                columns[-1] = arithmetic("-", columns[-1], _ticks(moment + 1))
-            by_relation[_relation_name(message, sender, receiver)].append(Entry(apply(put, BOOL), tuple(columns)))
+                columns[-1] = logic.arithmetic("-", columns[-1], _ticks(moment + 1))
+            by_relation[_relation_name(message, sender, receiver)].append(
+                Entry(logic.apply(put, logic.BOOL), tuple(columns))
+            )
         return by_relation
 
     def _with_current_ages(self, entries: dict[str, list[Entry]], moment: int) -> dict[str, list[Entry]]:
@@ -212,7 +200,7 @@ class Unrolling:
                 lines += filter(None, [writer.format_range_assertion(name, sort)])
         if self.symmetric:
             for name in acted_names(self.setting):
-                names[name] = (BOOL,)
+                names[name] = (logic.BOOL,)
                 lines.append(f"(assert (not {name}))")
         return [
             *self._define_ticks(0),
@@ -245,8 +233,8 @@ class Unrolling:
         leader = self.setting.protocol.leader
         if leader is not None:
             for index in range(len(self.setting.processes[leader.kind])):
-                now = apply(insert_step_number(f"leads{BEFORE}/{index}", moment), BOOL)
-                token = apply(insert_step_number(f"token{BEFORE}/{index}", moment), NUMBER)
+                now = logic.apply(insert_step_number(f"leads{BEFORE}/{index}", moment), logic.BOOL)
+                token = logic.apply(insert_step_number(f"token{BEFORE}/{index}", moment), logic.NUMBER)
                 if moment or self.start is None:
                     self.entries[moment][cell_name("led", BEFORE, (index,))].append(Entry(now, (token,)))
         return [text, self._render_template(self.state.claims, moment)]
@@ -285,13 +273,13 @@ class Unrolling:
 
     def _define_relation(self, name: str, entries: list[Entry], writer: GroundTermWriter) -> str:
         sorts = writer.names[name][:-1]
-        columns = tuple(apply(f"?{i}", sort) for i, sort in enumerate(sorts))
+        columns = tuple(logic.apply(f"?{i}", sort) for i, sort in enumerate(sorts))
         cases = [self._initial_entries_formula(name, columns)]
         for entry in entries:
-            same = (equal(column, value) for column, value in zip(columns, entry.columns, strict=True))
-            cases.append(conjunction((entry.present, *same)))
+            same = (logic.equal(column, value) for column, value in zip(columns, entry.columns, strict=True))
+            cases.append(logic.conjunction((entry.present, *same)))
         binders = " ".join(f"(?{i} {writer.sort(sort)})" for i, sort in enumerate(sorts))
-        return f"(define-fun {name} ({binders}) Bool {writer.text(disjunction(cases))})"
+        return f"(define-fun {name} ({binders}) Bool {writer.text(logic.disjunction(cases))})"
 
     def _entries_around(self, moment: int) -> dict[str, list[Entry]]:
         entries = dict(self.entries[moment])
@@ -301,52 +289,57 @@ class Unrolling:
             }
         return entries
 
-    def _initial_entries_formula(self, relation: str, columns: tuple[Term, ...]) -> Term:
+    def _initial_entries_formula(self, relation: str, columns: tuple[logic.Term, ...]) -> logic.Term:
         """Return the formula that a tuple remains from the arbitrary first state. It is false if `start` is given."""
         if self.start is not None:
-            return FALSE
+            return logic.FALSE
         moment = LATER if LATER in relation else BEFORE
         base = "base/" + relation.replace(moment, "")
-        is_present = apply(base, BOOL, *columns)
+        is_present = logic.apply(base, logic.BOOL, *columns)
         link = self._links_by_name.get(relation.replace(LATER, BEFORE))
         if link is None or not self.setting.has_positions:
             return is_present
         steps = self._current_moment + (1 if moment == LATER else 0)
         if self.delay is not None:
             *others, age = columns
-            is_present = disjunction(
-                conjunction(
-                    (apply(base, BOOL, *others, first), equal(age, _saturate(_add_ticks(first, steps), self.delay)))
+            is_present = logic.disjunction(
+                logic.conjunction(
+                    (
+                        logic.apply(base, logic.BOOL, *others, first),
+                        logic.equal(age, _saturate(_add_ticks(first, steps), self.delay)),
+                    )
                 )
-                for first in map(number, range(self.delay + 1))
+                for first in map(logic.number, range(self.delay + 1))
             )
-        return conjunction((is_present, *(negation(self._is_taken(*link, step, columns[0])) for step in range(steps))))
+        return logic.conjunction(
+            (is_present, *(logic.negation(self._is_taken(*link, step, columns[0])) for step in range(steps)))
+        )
 
     def _define_link_end(self, name: str, moment: int, writer: GroundTermWriter) -> str:
         symbol, _, places = name.replace(LATER, BEFORE).partition(BEFORE)
         moment += LATER in name
         _, sender, receiver = symbol.split("/")
         sender_index, receiver_index = (int(place) for place in places.split("/")[1:])
-        end = arithmetic(
+        end = logic.arithmetic(
             "+",
             self._initial_link_end(Name(sender, sender_index), Name(receiver, receiver_index)),
-            number(moment * POSITIONS_PER_STEP, POSITION),
+            logic.number(moment * POSITIONS_PER_STEP, logic.POSITION),
         )
         return f"(define-fun {name} () Int {writer.text(end)})"
 
 
-def _ticks(moment: int) -> Term:
+def _ticks(moment: int) -> logic.Term:
     """Return the constant for the number of ticks that have passed at `moment`."""
-    return apply(f"ticks@{moment}", NUMBER)
+    return logic.apply(f"ticks@{moment}", logic.NUMBER)
 
 
-def _add_ticks(age: Term, moment: int) -> Term:
+def _add_ticks(age: logic.Term, moment: int) -> logic.Term:
     """Add the ticks that have passed at `moment` to `age`."""
-    return arithmetic("+", _ticks(moment), age)
+    return logic.arithmetic("+", _ticks(moment), age)
 
 
-def _saturate(value: Term, limit: int) -> Term:
-    return choice(at_most(value, number(limit)), value, number(limit))
+def _saturate(value: logic.Term, limit: int) -> logic.Term:
+    return logic.choice(logic.at_most(value, logic.number(limit)), value, logic.number(limit))
 
 
 def _relation_name(message: str, sender: Name, receiver: Name) -> str:
@@ -362,10 +355,10 @@ def iter_relation_entries(setting: Setting, state: State, first: int) -> Iterato
         sorts = columns_sorts(setting, packet.message)
         columns = [raw_to_term(setting, raw, sort) for raw, sort in zip(raws, sorts, strict=True)]
         if setting.has_positions:
-            columns.insert(0, number(place + first, POSITION))
-        yield _relation_name(packet.message, packet.sender, packet.receiver), Entry(TRUE, tuple(columns))
+            columns.insert(0, logic.number(place + first, logic.POSITION))
+        yield _relation_name(packet.message, packet.sender, packet.receiver), Entry(logic.TRUE, tuple(columns))
     for index, token in state.led:
-        yield cell_name("led", BEFORE, (index,)), Entry(TRUE, (number(token),))
+        yield cell_name("led", BEFORE, (index,)), Entry(logic.TRUE, (logic.number(token),))
 
 
 def _iter_packets(state: State) -> Iterator[tuple[int, Packet]]:

@@ -2,46 +2,32 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import quantify_with_expansion
 from oneleader.modelcheck.proof.encode.flags import is_paused, may_receive
-from oneleader.modelcheck.proof.encode.logic import (
-    POSITION,
-    TRUE,
-    Term,
-    arithmetic,
-    at_most,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    implication,
-    less,
-    negation,
-    number,
-)
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, fresh_variable
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
 from oneleader.spec.protocol import Clocks, Message, PauseClock, TimerClock
 
 
-def has_run_long_enough(before: IntermediateState, kind: str, timer: str, process: Term) -> Term:
+def has_run_long_enough(before: IntermediateState, kind: str, timer: str, process: logic.Term) -> logic.Term:
     """Return the formula that a timer has been armed for at least its shortest duration, if it has one."""
     clocks = before.setting.protocol.clocks
     clock = clocks.timer(kind, timer) if clocks is not None else None
     if clock is None:
-        return TRUE
+        return logic.TRUE
     count = _read_clock(before.view, clock, process)
-    return at_most(number(clock.shortest, count.sort), count)
+    return logic.at_most(logic.number(clock.shortest, count.sort), count)
 
 
-def _read_clock(view: View, clock: TimerClock, process: Term) -> Term:
+def _read_clock(view: View, clock: TimerClock, process: logic.Term) -> logic.Term:
     return view(f"{clock.kind}.{clock.variable}", (process,))
 
 
-def encode_clock_matches_timer(view: View, clock: TimerClock, process: Term) -> Term:
+def encode_clock_matches_timer(view: View, clock: TimerClock, process: logic.Term) -> logic.Term:
     """Return the formula that a timer's clock is non-negative exactly when the timer is armed."""
     count = _read_clock(view, clock, process)
-    return equal(view(f"{clock.kind}/armed/{clock.timer}", (process,)), at_most(_zero(count), count))
+    return logic.equal(view(f"{clock.kind}/armed/{clock.timer}", (process,)), logic.at_most(_zero(count), count))
 
 
 def clock_symbols(setting: Setting) -> frozenset[str]:
@@ -53,14 +39,14 @@ def clock_symbols(setting: Setting) -> frozenset[str]:
     return frozenset(timers | {f"{pause.kind}.{pause.lasted}" for pause in clocks.pauses})
 
 
-def _zero(like: Term) -> Term:
-    return number(0, like.sort)
+def _zero(like: logic.Term) -> logic.Term:
+    return logic.number(0, like.sort)
 
 
 # Ticks ---------------------------------------------------------------------------------------------------------------
 
 
-def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[Term, Changes]:
+def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[logic.Term, Changes]:
     """Return the guard and the effect of a tick.
 
     All clocks advance together. A tick is disabled while a running process has a timer that is due, a deliverable
@@ -69,7 +55,7 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[Term, Change
 
     Raises UnprovableError for a message delay with any number of processes.
     """
-    guards: list[Term] = []
+    guards: list[logic.Term] = []
     changes, setting = Changes(), before.setting
     for pause in clocks.pauses:
         if pause.lasted is not None:
@@ -84,60 +70,64 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[Term, Change
         for message in setting.protocol.messages:
             guards.append(_may_stay_in_flight(before, message, clocks.delay))
             changes[f"sent/{message.name}"] = lambda a, m=message: _age_message(before, m, clocks.delay, a)  # type: ignore[misc]
-    return conjunction(guards), changes
+    return logic.conjunction(guards), changes
 
 
-def _may_stay_paused(before: IntermediateState, pause: PauseClock, process: Term) -> Term:
+def _may_stay_paused(before: IntermediateState, pause: PauseClock, process: logic.Term) -> logic.Term:
     duration = before.view(f"{pause.kind}.{pause.lasted}", (process,))
-    over = at_most(number(pause.longest, duration.sort), duration)
-    return negation(conjunction((is_paused(before, pause.kind, process), over)))
+    over = logic.at_most(logic.number(pause.longest, duration.sort), duration)
+    return logic.negation(logic.conjunction((is_paused(before, pause.kind, process), over)))
 
 
-def _advance_pause(before: IntermediateState, pause: PauseClock, process: Term) -> Term:
+def _advance_pause(before: IntermediateState, pause: PauseClock, process: logic.Term) -> logic.Term:
     duration = before.view(f"{pause.kind}.{pause.lasted}", (process,))
-    more = arithmetic("+", duration, number(1, duration.sort))
-    return choice(is_paused(before, pause.kind, process), more, duration)
+    more = logic.arithmetic("+", duration, logic.number(1, duration.sort))
+    return logic.choice(is_paused(before, pause.kind, process), more, duration)
 
 
-def _may_wait(before: IntermediateState, clock: TimerClock, process: Term) -> Term:
+def _may_wait(before: IntermediateState, clock: TimerClock, process: logic.Term) -> logic.Term:
     count = _read_clock(before.view, clock, process)
-    due = at_most(number(clock.longest, count.sort), count)
-    return disjunction((negation(due), is_paused(before, clock.kind, process)))
+    due = logic.at_most(logic.number(clock.longest, count.sort), count)
+    return logic.disjunction((logic.negation(due), is_paused(before, clock.kind, process)))
 
 
-def _advance_clock(before: IntermediateState, clock: TimerClock, process: Term) -> Term:
+def _advance_clock(before: IntermediateState, clock: TimerClock, process: logic.Term) -> logic.Term:
     count = _read_clock(before.view, clock, process)
-    counts = conjunction((at_most(_zero(count), count), less(count, number(clock.top, count.sort))))
-    return choice(counts, arithmetic("+", count, number(1, count.sort)), count)
+    counts = logic.conjunction(
+        (logic.at_most(_zero(count), count), logic.less(count, logic.number(clock.top, count.sort)))
+    )
+    return logic.choice(counts, logic.arithmetic("+", count, logic.number(1, count.sort)), count)
 
 
-def _may_stay_in_flight(before: IntermediateState, message: Message, delay: int) -> Term:
+def _may_stay_in_flight(before: IntermediateState, message: Message, delay: int) -> logic.Term:
     """Return the formula that no deliverable message of this type has reached the delay limit."""
     setting = before.setting
 
-    def holds_on_link(sender: Term, receiver: Term) -> Term:
-        position = (fresh_variable("k", POSITION),)
+    def holds_on_link(sender: logic.Term, receiver: logic.Term) -> logic.Term:
+        position = (fresh_variable("k", logic.POSITION),)
         arguments = tuple(
             fresh_variable("x", sort) for _, of in message.parameters[:-1] for sort in setting.columns(of)
         )
-        sent = before.view(f"sent/{message.name}", (sender, receiver, *position, *arguments, number(delay)))
-        is_blocked = negation(may_receive(before, message, sender, receiver))
-        return quantify_with_expansion(setting, (*position, *arguments), implication(sent, is_blocked), True)
+        sent = before.view(f"sent/{message.name}", (sender, receiver, *position, *arguments, logic.number(delay)))
+        is_blocked = logic.negation(may_receive(before, message, sender, receiver))
+        return quantify_with_expansion(setting, (*position, *arguments), logic.implication(sent, is_blocked), True)
 
     return setting.every(
         message.sender, lambda s: setting.every(message.receiver, lambda r: holds_on_link(s, r), "receiver"), "sender"
     )
 
 
-def _age_message(before: IntermediateState, message: Message, delay: int, arguments: tuple[Term, ...]) -> Term:
+def _age_message(
+    before: IntermediateState, message: Message, delay: int, arguments: tuple[logic.Term, ...]
+) -> logic.Term:
     """Return the formula that a message is in flight after a tick: it was a tick younger, or already at the limit."""
     *others, age = arguments
     symbol = f"sent/{message.name}"
-    younger = before.view(symbol, (*others, arithmetic("-", age, number(1))))
+    younger = before.view(symbol, (*others, logic.arithmetic("-", age, logic.number(1))))
     as_old = before.view(symbol, (*others, age))
-    return disjunction(
+    return logic.disjunction(
         (
-            conjunction((at_most(number(1), age), younger)),
-            conjunction((equal(age, number(delay)), as_old)),
+            logic.conjunction((logic.at_most(logic.number(1), age), younger)),
+            logic.conjunction((logic.equal(age, logic.number(delay)), as_old)),
         )
     )

@@ -7,31 +7,7 @@ from dataclasses import replace
 from itertools import product
 from typing import assert_never
 
-from oneleader.modelcheck.proof.encode import ballots
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    INTEGER,
-    NUMBER,
-    POSITION,
-    TRUE,
-    Term,
-    apply,
-    arithmetic,
-    at_most,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    exists,
-    for_all,
-    implication,
-    less,
-    negation,
-    number,
-    rebuild,
-    substitute,
-)
+from oneleader.modelcheck.proof.encode import ballots, logic
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -55,44 +31,9 @@ from oneleader.modelcheck.proof.encode.values import (
     unify_sorts,
 )
 from oneleader.modelcheck.semantics.evaluate import kind_of
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Comprehension,
-    Conditional,
-    Connective,
-    Constant,
-    ElapsedTicks,
-    Entry,
-    Everyone,
-    Expression,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Neighbour,
-    Next,
-    Not,
-    OneOf,
-    Operator,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    SetOf,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import IntType, ProcessType, SetType
 
 
@@ -106,142 +47,144 @@ class Scope:
 
     setting: Setting
     view: View
-    me: Term | None
+    me: logic.Term | None
     locals: Mapping[int, Symbolic]
     own: Mapping[str, Symbolic] | None = None
     after: View | None = None
 
-    def bind(self, local: Local, value: Symbolic) -> Scope:
+    def bind(self, local: ir.Local, value: Symbolic) -> Scope:
         return Scope(self.setting, self.view, self.me, {**self.locals, local.identity: value}, self.own, self.after)
 
 
-def encode_condition(expression: Expression, scope: Scope) -> Term:
+def encode_condition(expression: ir.Expression, scope: Scope) -> logic.Term:
     """Encode a Boolean expression as a formula."""
     return as_term(encode_expression(expression, scope))
 
 
-def encode_expression(expression: Expression, scope: Scope) -> Symbolic:
+def encode_expression(expression: ir.Expression, scope: Scope) -> Symbolic:
     """Encode an expression as a symbolic value. Raises UnprovableError if the encoding does not support it."""
     setting = scope.setting
     match expression:
-        case Constant(value, of):
+        case ir.Constant(value, of):
             return from_constant(value, of)
-        case Local():
+        case ir.Local():
             return scope.locals[expression.identity]
-        case Self():
+        case ir.Self():
             assert scope.me is not None
             return scope.me
-        case Read():
+        case ir.Read():
             return _read(expression, scope)
-        case Entry(map_expression, key):
+        case ir.Entry(map_expression, key):
             entries = encode_expression(map_expression, scope)
             assert isinstance(entries, Entries)
             return entries.at(as_term(encode_expression(key, scope)))
-        case Not(operand):
-            return negation(encode_condition(operand, scope))
-        case Logical(connective, left, right):
+        case ir.Not(operand):
+            return logic.negation(encode_condition(operand, scope))
+        case ir.Logical(connective, left, right):
             first, second = encode_condition(left, scope), encode_condition(right, scope)
             match connective:
-                case Connective.AND:
-                    return conjunction((first, second))
-                case Connective.OR:
-                    return disjunction((first, second))
-                case Connective.IMPLIES:
-                    return implication(first, second)
+                case ir.Connective.AND:
+                    return logic.conjunction((first, second))
+                case ir.Connective.OR:
+                    return logic.disjunction((first, second))
+                case ir.Connective.IMPLIES:
+                    return logic.implication(first, second)
                 case _:
                     assert_never(connective)
-        case Compare():
+        case ir.Compare():
             return _encode_comparison(expression, scope)
-        case Arithmetic():
+        case ir.Arithmetic():
             return _encode_arithmetic(expression, scope)
-        case OneOf(value, alternatives):
+        case ir.OneOf(value, alternatives):
             subject = encode_expression(value, scope)
-            return disjunction(encode_equal_values(setting, subject, encode_expression(a, scope)) for a in alternatives)
-        case Member(element, of_set):
+            return logic.disjunction(
+                encode_equal_values(setting, subject, encode_expression(a, scope)) for a in alternatives
+            )
+        case ir.Member(element, of_set):
             inside = as_members(encode_expression(of_set, scope))
             element_value = encode_expression(element, scope)
-            if isinstance(element_value, Term):
+            if isinstance(element_value, logic.Term):
                 return inside.has(element_value)
             optional = as_members(element_value)
-            return setting.some(optional.kind, lambda p: conjunction((optional.has(p), inside.has(p))))
-        case Subset(left, right):
+            return setting.some(optional.kind, lambda p: logic.conjunction((optional.has(p), inside.has(p))))
+        case ir.Subset(left, right):
             smaller, larger = as_members(encode_expression(left, scope)), as_members(encode_expression(right, scope))
-            return setting.each(smaller.kind, lambda p: implication(smaller.has(p), larger.has(p)))
-        case SetOf(elements, of):
+            return setting.each(smaller.kind, lambda p: logic.implication(smaller.has(p), larger.has(p)))
+        case ir.SetOf(elements, of):
             element_terms = [as_term(encode_expression(element, scope)) for element in elements]
-            return Members(of.of.kind, lambda p: disjunction(equal(p, first) for first in element_terms))
-        case Everyone(of):
-            return Members(of.of.kind, lambda _: TRUE)
-        case Comprehension(variable, domain, predicate, of):
+            return Members(of.of.kind, lambda p: logic.disjunction(logic.equal(p, first) for first in element_terms))
+        case ir.Everyone(of):
+            return Members(of.of.kind, lambda _: logic.TRUE)
+        case ir.Comprehension(variable, domain, predicate, of):
             domain_set = as_members(encode_expression(domain, scope))
             return Members(
                 of.of.kind,
-                lambda p: conjunction((domain_set.has(p), encode_condition(predicate, scope.bind(variable, p)))),
+                lambda p: logic.conjunction((domain_set.has(p), encode_condition(predicate, scope.bind(variable, p)))),
             )
-        case SetOperation(operator, left, right, of):
+        case ir.SetOperation(operator, left, right, of):
             return _encode_set_operation(
                 operator, as_members(encode_expression(left, scope)), as_members(encode_expression(right, scope)), of
             )
-        case Size(of_set):
+        case ir.Size(of_set):
             return _encode_size(expression, as_members(encode_expression(of_set, scope)), setting)
-        case Quantification(quantifier, variable, domain, body):
+        case ir.Quantification(quantifier, variable, domain, body):
             return _encode_quantifier(quantifier, variable, as_members(encode_expression(domain, scope)), body, scope)
-        case Conditional(test, yes, no, of):
+        case ir.Conditional(test, yes, no, of):
             return merge_values(
                 encode_condition(test, scope),
                 coerce_to_type(encode_expression(yes, scope), of),
                 coerce_to_type(encode_expression(no, scope), of),
             )
-        case Neighbour():
+        case ir.Neighbour():
             return _encode_neighbour(expression, as_term(encode_expression(expression.process, scope)), setting)
-        case Apply():
+        case ir.Apply():
             return _encode_call(expression, scope)
-        case IsArmed(process, timer):
+        case ir.IsArmed(process, timer):
             kind = kind_of(process.type)
             return scope.view(f"{kind}/armed/{timer}", (_encode_process(process, scope),))
-        case IsUp(process):
+        case ir.IsUp(process):
             return is_up(setting, scope.view, kind_of(process.type), _encode_process(process, scope))
-        case Next(operand):
+        case ir.Next(operand):
             assert scope.after is not None
             return encode_expression(operand, replace(scope, view=scope.after, after=None))
-        case MessageQuantification():
+        case ir.MessageQuantification():
             return _encode_message_quantifier(expression, scope)
-        case LeaderQuantification(quantifier, process, token, body):
-            led = fresh_variable(token.name, NUMBER)
+        case ir.LeaderQuantification(quantifier, process, token, body):
+            led = fresh_variable(token.name, logic.NUMBER)
 
-            def holds_for(p: Term) -> Term:
+            def holds_for(p: logic.Term) -> logic.Term:
                 inside = encode_condition(body, scope.bind(process, p).bind(token, led))
                 recorded = scope.view("led", (p, led))
-                if quantifier is Quantifier.FORALL:
-                    return for_all((led,), implication(recorded, inside))
-                return exists((led,), conjunction((recorded, inside)))
+                if quantifier is ir.Quantifier.FORALL:
+                    return logic.for_all((led,), logic.implication(recorded, inside))
+                return logic.exists((led,), logic.conjunction((recorded, inside)))
 
-            quantify = setting.every if quantifier is Quantifier.FORALL else setting.some
+            quantify = setting.every if quantifier is ir.Quantifier.FORALL else setting.some
             return quantify(kind_of(process.type), holds_for, process.name)
-        case ElapsedTicks() | IsPaused():
+        case ir.ElapsedTicks() | ir.IsPaused():
             raise TypeError(f"no variable, see spec.clocks: {expression}")
         case _:
             assert_never(expression)
 
 
-def is_up(setting: Setting, view: View, kind: str, process: Term) -> Term:
-    return view(f"{kind}/up", (process,)) if setting.crashes else TRUE
+def is_up(setting: Setting, view: View, kind: str, process: logic.Term) -> logic.Term:
+    return view(f"{kind}/up", (process,)) if setting.crashes else logic.TRUE
 
 
-def encode_leadership(setting: Setting, view: View, process: Term) -> tuple[Term, Term]:
+def encode_leadership(setting: Setting, view: View, process: logic.Term) -> tuple[logic.Term, logic.Term]:
     """Return the formula that `process` is a leader, and the term for its fencing token."""
     leader = setting.protocol.leader
     assert leader is not None
     scope = Scope(setting, view, process, {})
-    holds = conjunction((is_up(setting, view, leader.kind, process), encode_condition(leader.condition, scope)))
+    holds = logic.conjunction((is_up(setting, view, leader.kind, process), encode_condition(leader.condition, scope)))
     return holds, as_term(encode_expression(leader.token, scope))
 
 
-def _encode_process(expression: Expression, scope: Scope) -> Term:
+def _encode_process(expression: ir.Expression, scope: Scope) -> logic.Term:
     return as_term(encode_expression(expression, scope))
 
 
-def _read(expression: Read, scope: Scope) -> Symbolic:
+def _read(expression: ir.Read, scope: Scope) -> Symbolic:
     if scope.own is not None:
         return scope.own[expression.variable]  # A handler reads only its own process.
     kind = kind_of(expression.process.type)
@@ -250,62 +193,64 @@ def _read(expression: Read, scope: Scope) -> Symbolic:
     return read_variable(scope.setting, scope.view, name, of, (_encode_process(expression.process, scope),))
 
 
-def _encode_comparison(expression: Compare, scope: Scope) -> Term:
+def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
     left, right = encode_expression(expression.left, scope), encode_expression(expression.right, scope)
-    if expression.comparison in (Comparison.EQUAL, Comparison.DIFFERENT):
+    if expression.comparison in (ir.Comparison.EQUAL, ir.Comparison.DIFFERENT):
         equality = encode_equal_values(scope.setting, left, right)
-        return equality if expression.comparison is Comparison.EQUAL else negation(equality)
+        return equality if expression.comparison is ir.Comparison.EQUAL else logic.negation(equality)
     lower, upper = unify_sorts(as_term(left), as_term(right))
-    if expression.comparison in (Comparison.GREATER, Comparison.GREATER_EQUAL):
+    if expression.comparison in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
         lower, upper = upper, lower
-    strict = expression.comparison in (Comparison.LESS, Comparison.GREATER)
+    strict = expression.comparison in (ir.Comparison.LESS, ir.Comparison.GREATER)
     of = expression.left.type
     if isinstance(of, ProcessType):
         precedes = scope.setting.precedes
-        return negation(precedes(of.kind, upper, lower)) if strict else precedes(of.kind, lower, upper)
-    return less(lower, upper) if strict else at_most(lower, upper)
+        return logic.negation(precedes(of.kind, upper, lower)) if strict else precedes(of.kind, lower, upper)
+    return logic.less(lower, upper) if strict else logic.at_most(lower, upper)
 
 
-def _encode_arithmetic(expression: Arithmetic, scope: Scope) -> Term:
+def _encode_arithmetic(expression: ir.Arithmetic, scope: Scope) -> logic.Term:
     left, right = unify_sorts(
         as_term(encode_expression(expression.left, scope)), as_term(encode_expression(expression.right, scope))
     )
     match expression.operator:
-        case Operator.MINIMUM:
-            return choice(at_most(left, right), left, right)
-        case Operator.MAXIMUM:
-            return choice(at_most(left, right), right, left)
-        case Operator.PLUS | Operator.MINUS | Operator.TIMES:
+        case ir.Operator.MINIMUM:
+            return logic.choice(logic.at_most(left, right), left, right)
+        case ir.Operator.MAXIMUM:
+            return logic.choice(logic.at_most(left, right), right, left)
+        case ir.Operator.PLUS | ir.Operator.MINUS | ir.Operator.TIMES:
             pass
         case _:
             assert_never(expression.operator)
     literals = [operand.operator == "number" for operand in (left, right)]
-    if all(literals) or (expression.operator is Operator.PLUS and any(literals)):
-        return arithmetic(expression.operator.value, left, right)
+    if all(literals) or (expression.operator is ir.Operator.PLUS and any(literals)):
+        return logic.arithmetic(expression.operator.value, left, right)
     setting = scope.setting
-    is_abstract_order = setting.any_number and left.sort != INTEGER
+    is_abstract_order = setting.any_number and left.sort != logic.INTEGER
     if (is_abstract_order or setting.spells_out) and (
         result := _encode_by_cases(expression, left, right, setting)
     ) is not None:
         return result
-    if is_abstract_order and expression.operator is not Operator.MINUS:
-        result = (ballots.add_ballots if expression.operator is Operator.PLUS else ballots.multiply_ballots)(
+    if is_abstract_order and expression.operator is not ir.Operator.MINUS:
+        result = (ballots.add_ballots if expression.operator is ir.Operator.PLUS else ballots.multiply_ballots)(
             left, right
         )
         if result is not None:
             return result
-    if is_abstract_order and expression.operator is Operator.PLUS:
+    if is_abstract_order and expression.operator is ir.Operator.PLUS:
         raise UnprovableError("a sum of two non-constant numbers", expression.span)
     if is_abstract_order:
         raise UnprovableError(f"`{expression.operator.value}` on numbers", expression.span)
-    return arithmetic(expression.operator.value, left, right)
+    return logic.arithmetic(expression.operator.value, left, right)
 
 
 MAX_ARITHMETIC_CASES = 16
 """The largest number of operand pairs for which an operation on small ranges is expanded into cases."""
 
 
-def _encode_by_cases(expression: Arithmetic, left: Term, right: Term, setting: Setting) -> Term | None:
+def _encode_by_cases(
+    expression: ir.Arithmetic, left: logic.Term, right: logic.Term, setting: Setting
+) -> logic.Term | None:
     """Encode arithmetic on small ranges as a case split, or return None if there are too many cases.
 
     This is needed when numbers are only an order, or when formulas become propositional. It is sound in well-typed
@@ -317,80 +262,86 @@ def _encode_by_cases(expression: Arithmetic, left: Term, right: Term, setting: S
     )
     if left_values is None or right_values is None or len(left_values) * len(right_values) > MAX_ARITHMETIC_CASES:
         return None
-    result: Term | None = None
+    result: logic.Term | None = None
     for v, w in product(left_values, right_values):
-        value = arithmetic(expression.operator.value, number(v), number(w))
-        is_this_case = conjunction((equal(left, number(v)), equal(right, number(w))))
-        result = value if result is None else choice(is_this_case, value, result)
+        value = logic.arithmetic(expression.operator.value, logic.number(v), logic.number(w))
+        is_this_case = logic.conjunction((logic.equal(left, logic.number(v)), logic.equal(right, logic.number(w))))
+        result = value if result is None else logic.choice(is_this_case, value, result)
     return result
 
 
-def _find_value_range(expression: Expression, encoded: Term, setting: Setting) -> range | None:
+def _find_value_range(expression: ir.Expression, encoded: logic.Term, setting: Setting) -> range | None:
     if encoded.operator == "number":
         return range(encoded.value, encoded.value + 1)
-    if not isinstance(expression, Read | Entry | Local):
+    if not isinstance(expression, ir.Read | ir.Entry | ir.Local):
         return None  # A computed value may exceed the range of its operands.
-    if isinstance(expression, Local) and expression.identity in setting.computed:
+    if isinstance(expression, ir.Local) and expression.identity in setting.computed:
         return None
     of = expression.type
     return range(of.low, of.high + 1) if isinstance(of, IntType) and of.low >= 0 else None
 
 
-def _encode_set_operation(operator: SetOperator, left: Members, right: Members, of: SetType) -> Members:
-    def has(process: Term) -> Term:
+def _encode_set_operation(operator: ir.SetOperator, left: Members, right: Members, of: SetType) -> Members:
+    def has(process: logic.Term) -> logic.Term:
         in_left, in_right = left.has(process), right.has(process)
         match operator:
-            case SetOperator.UNION:
-                return disjunction((in_left, in_right))
-            case SetOperator.DIFFERENCE:
-                return conjunction((in_left, negation(in_right)))
-            case SetOperator.INTERSECTION:
-                return conjunction((in_left, in_right))
+            case ir.SetOperator.UNION:
+                return logic.disjunction((in_left, in_right))
+            case ir.SetOperator.DIFFERENCE:
+                return logic.conjunction((in_left, logic.negation(in_right)))
+            case ir.SetOperator.INTERSECTION:
+                return logic.conjunction((in_left, in_right))
             case _:
                 assert_never(operator)
 
     return Members(of.of.kind, has)
 
 
-def _encode_size(expression: Size, counted: Members, setting: Setting) -> Term:
+def _encode_size(expression: ir.Size, counted: Members, setting: Setting) -> logic.Term:
     if counted.kind not in setting.processes:
         result = ballots.encode_set_size(setting, counted)
         if result is None:
             raise UnprovableError("`size` of a set outside the definition of `quorum`", expression.span)
         return result
-    total = number(0)
+    total = logic.number(0)
     for process in setting.processes[counted.kind]:
-        total = arithmetic("+", total, choice(counted.has(process), number(1), number(0)))
+        total = logic.arithmetic("+", total, logic.choice(counted.has(process), logic.number(1), logic.number(0)))
     return total
 
 
 def _encode_quantifier(
-    quantifier: Quantifier, variable: Local, domain: Members, body: Expression, scope: Scope
-) -> Term:
-    def holds_for(process: Term) -> Term:
+    quantifier: ir.Quantifier, variable: ir.Local, domain: Members, body: ir.Expression, scope: Scope
+) -> logic.Term:
+    def holds_for(process: logic.Term) -> logic.Term:
         inside = encode_condition(body, scope.bind(variable, process))
         in_domain = domain.has(process)
-        return implication(in_domain, inside) if quantifier is Quantifier.FORALL else conjunction((in_domain, inside))
+        return (
+            logic.implication(in_domain, inside)
+            if quantifier is ir.Quantifier.FORALL
+            else logic.conjunction((in_domain, inside))
+        )
 
-    quantify = scope.setting.every if quantifier is Quantifier.FORALL else scope.setting.some
+    quantify = scope.setting.every if quantifier is ir.Quantifier.FORALL else scope.setting.some
     return quantify(domain.kind, holds_for, variable.name)
 
 
-def _encode_neighbour(expression: Neighbour, process: Term, setting: Setting) -> Term:
+def _encode_neighbour(expression: ir.Neighbour, process: logic.Term, setting: Setting) -> logic.Term:
     kind = expression.type.kind
     if kind not in setting.processes:
         name = "successor" if expression.offset == 1 else "predecessor"
-        return apply(f"{name}/{kind}", process_sort(kind), process)
+        return logic.apply(f"{name}/{kind}", process_sort(kind), process)
     everyone = setting.processes[kind]
     if process in everyone:
         return everyone[(everyone.index(process) + expression.offset) % len(everyone)]
     result = everyone[(len(everyone) - 1 + expression.offset) % len(everyone)]
     for index in reversed(range(len(everyone) - 1)):
-        result = choice(equal(process, everyone[index]), everyone[(index + expression.offset) % len(everyone)], result)
+        result = logic.choice(
+            logic.equal(process, everyone[index]), everyone[(index + expression.offset) % len(everyone)], result
+        )
     return result
 
 
-def _encode_call(expression: Apply, scope: Scope) -> Symbolic:
+def _encode_call(expression: ir.Apply, scope: Scope) -> Symbolic:
     setting = scope.setting
     definition = setting.protocol.definition(expression.definition)
     arguments = [
@@ -407,47 +358,51 @@ def _encode_call(expression: Apply, scope: Scope) -> Symbolic:
     return encode_expression(definition.body, replace(scope, me=me, locals=bound))
 
 
-def encode_is_quorum(setting: Setting, of: Members) -> Term:
+def encode_is_quorum(setting: Setting, of: Members) -> logic.Term:
     """Return the formula that the set `of` is a quorum.
 
     At a fixed size, this is a function of the membership bits. For any number of processes, it says that the set
     contains some quorum.
     """
     if of.kind in setting.processes:
-        return apply(f"quorum/{of.kind}", BOOL, *(of.has(process) for process in setting.processes[of.kind]))
+        return logic.apply(
+            f"quorum/{of.kind}", logic.BOOL, *(of.has(process) for process in setting.processes[of.kind])
+        )
     return _contains_quorum(setting, of, of.kind)
 
 
-def _contains_quorum(setting: Setting, of: Members, system: str) -> Term:
+def _contains_quorum(setting: Setting, of: Members, system: str) -> logic.Term:
     """Return the formula that the set `of` contains a quorum of `system`."""
     witness = fresh_variable("q", quorum_sort(system))
-    within = setting.every(of.kind, lambda p: implication(apply(f"member/{system}", BOOL, p, witness), of.has(p)), "m")
-    return exists((witness,), within)
+    within = setting.every(
+        of.kind, lambda p: logic.implication(logic.apply(f"member/{system}", logic.BOOL, p, witness), of.has(p)), "m"
+    )
+    return logic.exists((witness,), within)
 
 
-def _encode_message_quantifier(expression: MessageQuantification, scope: Scope) -> Term:
+def _encode_message_quantifier(expression: ir.MessageQuantification, scope: Scope) -> logic.Term:
     setting = scope.setting
-    universal = expression.quantifier is Quantifier.FORALL
+    universal = expression.quantifier is ir.Quantifier.FORALL
     if expression.is_beside and not setting.has_positions:
         expression = expand_pair_quantifier(expression)
     if expression.later is not None and setting.network.reordering and not expression.is_beside:
-        return TRUE if universal else FALSE  # An unordered network has no ordered pairs.
+        return logic.TRUE if universal else logic.FALSE  # An unordered network has no ordered pairs.
 
-    def encode_link(sender: Term, receiver: Term) -> Term:
-        def encode_first(positions: tuple[Term, ...], inner: Scope) -> Term:
+    def encode_link(sender: logic.Term, receiver: logic.Term) -> logic.Term:
+        def encode_first(positions: tuple[logic.Term, ...], inner: Scope) -> logic.Term:
             if expression.later is None:
                 return encode_condition(expression.body, inner)
             message, parameters = expression.later
 
-            def encode_second(later: tuple[Term, ...], innermost: Scope) -> Term:
+            def encode_second(later: tuple[logic.Term, ...], innermost: Scope) -> logic.Term:
                 position, later_position = positions[0], later[0]
                 paired = (
-                    negation(equal(position, later_position))
+                    logic.negation(logic.equal(position, later_position))
                     if expression.is_beside
-                    else less(position, later_position)
+                    else logic.less(position, later_position)
                 )
                 body = encode_condition(expression.body, innermost)
-                return implication(paired, body) if universal else conjunction((paired, body))
+                return logic.implication(paired, body) if universal else logic.conjunction((paired, body))
 
             return quantify_over_messages(
                 setting, message, parameters, sender, receiver, universal, inner, encode_second
@@ -471,17 +426,17 @@ def _encode_message_quantifier(expression: MessageQuantification, scope: Scope) 
 def quantify_over_messages(
     setting: Setting,
     message: str,
-    parameters: tuple[Local, ...],
-    sender: Term,
-    receiver: Term,
+    parameters: tuple[ir.Local, ...],
+    sender: logic.Term,
+    receiver: logic.Term,
     universal: bool,
     scope: Scope,
-    body: Callable[[tuple[Term, ...], Scope], Term],
-) -> Term:
+    body: Callable[[tuple[logic.Term, ...], Scope], logic.Term],
+) -> logic.Term:
     """Quantify over the messages of one type on a link. `body` receives the message's position, if it has one."""
-    positions = (fresh_variable("k", POSITION),) if setting.has_positions else ()
-    bound: list[Term] = [*positions]
-    all_columns: list[Term] = []
+    positions = (fresh_variable("k", logic.POSITION),) if setting.has_positions else ()
+    bound: list[logic.Term] = [*positions]
+    all_columns: list[logic.Term] = []
     for parameter in parameters:
         columns = tuple(fresh_variable(parameter.name, sort) for sort in setting.columns(parameter.type))
         all_columns += columns
@@ -490,36 +445,40 @@ def quantify_over_messages(
     sent = scope.view(f"sent/{message}", (sender, receiver, *positions, *all_columns))
     inside = body(positions, scope)
     if universal:
-        return quantify_with_expansion(setting, tuple(bound), implication(sent, inside), True)
-    return quantify_with_expansion(setting, tuple(bound), conjunction((sent, inside)), False)
+        return quantify_with_expansion(setting, tuple(bound), logic.implication(sent, inside), True)
+    return quantify_with_expansion(setting, tuple(bound), logic.conjunction((sent, inside)), False)
 
 
-def quantify_with_expansion(setting: Setting, variables: tuple[Term, ...], body: Term, universal: bool) -> Term:
+def quantify_with_expansion(
+    setting: Setting, variables: tuple[logic.Term, ...], body: logic.Term, universal: bool
+) -> logic.Term:
     """Quantify over `variables`, expanding those of small finite sorts unless the setting is `quantified`."""
     if setting.quantified:
-        return for_all(variables, body) if universal else exists(variables, body)
+        return logic.for_all(variables, body) if universal else logic.exists(variables, body)
     return _expand_quantifier(setting, variables, body, universal)
 
 
-def _expand_quantifier(setting: Setting, variables: tuple[Term, ...], body: Term, universal: bool) -> Term:
+def _expand_quantifier(
+    setting: Setting, variables: tuple[logic.Term, ...], body: logic.Term, universal: bool
+) -> logic.Term:
     for variable in variables:
         values = finite_values(setting, variable.sort)
         if values is not None:
-            parts = [substitute(body, {variable: value}) for value in values]
-            body = conjunction(parts) if universal else disjunction(parts)
+            parts = [logic.substitute(body, {variable: value}) for value in values]
+            body = logic.conjunction(parts) if universal else logic.disjunction(parts)
         else:
-            body = for_all((variable,), body) if universal else exists((variable,), body)
+            body = logic.for_all((variable,), body) if universal else logic.exists((variable,), body)
     return body
 
 
-def expand_finite_quantifiers(setting: Setting, term: Term) -> Term:
+def expand_finite_quantifiers(setting: Setting, term: logic.Term) -> logic.Term:
     """Expand all quantifiers over small finite sorts, as a setting that is not `quantified` would have done."""
-    cache: dict[Term, Term] = {}
+    cache: dict[logic.Term, logic.Term] = {}
 
-    def expand(part: Term) -> Term:
+    def expand(part: logic.Term) -> logic.Term:
         result = cache.get(part)
         if result is None:
-            result = rebuild(part, tuple(map(expand, part.arguments))) if part.arguments else part
+            result = logic.rebuild(part, tuple(map(expand, part.arguments))) if part.arguments else part
             if result.operator in ("forall", "exists"):
                 *variables, body = result.arguments
                 result = _expand_quantifier(setting, tuple(variables), body, result.operator == "forall")
@@ -529,10 +488,10 @@ def expand_finite_quantifiers(setting: Setting, term: Term) -> Term:
     return expand(term)
 
 
-def finite_values(setting: Setting, sort: str) -> tuple[Term, ...] | None:
+def finite_values(setting: Setting, sort: str) -> tuple[logic.Term, ...] | None:
     """Return all values of a sort, or None if they are unknown or too many."""
-    if sort == BOOL:
-        return FALSE, TRUE
+    if sort == logic.BOOL:
+        return logic.FALSE, logic.TRUE
     if sort.startswith("process/"):
         return setting.processes.get(sort.removeprefix("process/"))
     # At a fixed size, only numbers may remain quantified.

@@ -12,30 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.concrete_states import process_number
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    NUMERIC,
-    TRUE,
-    Term,
-    apply,
-    choice,
-    conjunction,
-    constant,
-    disjunction,
-    equal,
-    for_all,
-    implication,
-    negation,
-    number,
-    rebuild,
-    remainder,
-    substitute,
-    subterms,
-    truth,
-)
+from oneleader.modelcheck.proof.encode.logic import constant, number
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
@@ -51,18 +31,18 @@ class Entry:
     For a message, `columns` are its position (if it has one) and its arguments. For the leader history, it is a token.
     """
 
-    present: Term
-    columns: tuple[Term, ...]
+    present: logic.Term
+    columns: tuple[logic.Term, ...]
 
 
 Entries = Mapping[str, Sequence[Entry]]
 """The entries of each relation, by its ground name, such as `sent/vote@b/0/1`."""
-Others = Callable[[str, tuple[Term, ...]], Term]
+Others = Callable[[str, tuple[logic.Term, ...]], logic.Term]
 """Returns the formula that a relation contains a tuple that is not among its known entries."""
 
 
-def no_others(_relation: str, _columns: tuple[Term, ...]) -> Term:
-    return FALSE
+def no_others(_relation: str, _columns: tuple[logic.Term, ...]) -> logic.Term:
+    return logic.FALSE
 
 
 def insert_step_number(text: str, before: int) -> str:
@@ -80,32 +60,32 @@ class Grounder:
     def __init__(self, setting: Setting) -> None:
         self.setting = setting
         self.values = {sort: tuple(value.name for value in members) for sort, members in setting.enumerations.items()}
-        self._cache: dict[Term, Term] = {}
+        self._cache: dict[logic.Term, logic.Term] = {}
 
-    def list_finite_values(self, sort: str) -> tuple[Term, ...] | None:
+    def list_finite_values(self, sort: str) -> tuple[logic.Term, ...] | None:
         """Return all values of a sort, or None for a numeric sort."""
-        if sort == BOOL:
-            return truth(False), truth(True)
+        if sort == logic.BOOL:
+            return logic.truth(False), logic.truth(True)
         if sort.startswith("process/"):
             return self.setting.processes[sort.removeprefix("process/")]
-        return None if sort in NUMERIC else tuple(constant(value, sort) for value in self.values[sort])
+        return None if sort in logic.NUMERIC else tuple(constant(value, sort) for value in self.values[sort])
 
-    def ground(self, term: Term, values: Mapping[Term, Term] | None = None) -> Term:
+    def ground(self, term: logic.Term, values: Mapping[logic.Term, logic.Term] | None = None) -> logic.Term:
         """Substitute `values`, and replace the state symbols with ground constants. Quantifiers are left in place."""
-        return self._ground_term(substitute(term, values) if values else term)
+        return self._ground_term(logic.substitute(term, values) if values else term)
 
-    def _ground_term(self, part: Term) -> Term:
+    def _ground_term(self, part: logic.Term) -> logic.Term:
         result = self._cache.get(part)
         if result is None:
             arguments = tuple(map(self._ground_term, part.arguments))
             if part.operator == "apply":
                 result = self._ground_application(part, arguments)
             else:
-                result = rebuild(part, arguments)
+                result = logic.rebuild(part, arguments)
             self._cache[part] = result
         return result
 
-    def _ground_application(self, part: Term, arguments: tuple[Term, ...]) -> Term:
+    def _ground_application(self, part: logic.Term, arguments: tuple[logic.Term, ...]) -> logic.Term:
         name = part.name
         moment = LATER if name.startswith(POST_STATE_PREFIX) else BEFORE
         symbol = name.removeprefix(POST_STATE_PREFIX)
@@ -118,23 +98,31 @@ class Grounder:
             return self._ground(symbol, BEFORE, part.sort, (), arguments, ())
         if symbol.startswith("quorum/"):
             smallest = minimal_quorums(self.setting, symbol.removeprefix("quorum/"))
-            return disjunction(conjunction(arguments[member] for member in sorted(quorum)) for quorum in smallest)
+            return logic.disjunction(
+                logic.conjunction(arguments[member] for member in sorted(quorum)) for quorum in smallest
+            )
         if symbol.startswith(OWNER):
             everyone = self.setting.processes[symbol.removeprefix(OWNER)]
-            residue = remainder(arguments[0], len(everyone))
-            return disjunction(
-                conjunction((equal(arguments[1], member), equal(residue, number(rank))))
+            residue = logic.remainder(arguments[0], len(everyone))
+            return logic.disjunction(
+                logic.conjunction((logic.equal(arguments[1], member), logic.equal(residue, number(rank))))
                 for rank, member in enumerate(everyone)
             )
         assert not arguments, f"`{name}` has no spelled-out form"
-        return apply(f"{name}!{part.sort}{BEFORE}", part.sort)
+        return logic.apply(f"{name}!{part.sort}{BEFORE}", part.sort)
 
     def _ground(
-        self, symbol: str, moment: str, sort: str, done: tuple[int, ...], left: tuple[Term, ...], rest: tuple[Term, ...]
-    ) -> Term:
+        self,
+        symbol: str,
+        moment: str,
+        sort: str,
+        done: tuple[int, ...],
+        left: tuple[logic.Term, ...],
+        rest: tuple[logic.Term, ...],
+    ) -> logic.Term:
         """Ground a symbol at the processes in `left`, with a case split for each process that is not a constant."""
         if not left:
-            return apply(cell_name(symbol, moment, done), sort, *rest)
+            return logic.apply(cell_name(symbol, moment, done), sort, *rest)
         first, *others = left
         if first.operator == "constant":
             return self._ground(symbol, moment, sort, (*done, process_number(first)), tuple(others), rest)
@@ -145,41 +133,45 @@ class Grounder:
         ]
         result = cases[-1][1]
         for process, value in reversed(cases[:-1]):
-            result = choice(equal(first, process), value, result)
+            result = logic.choice(logic.equal(first, process), value, result)
         return result
 
     # Quantifiers
 
-    def without_quantifiers(self, term: Term, entries: Entries, others: Others = no_others) -> Term:
+    def without_quantifiers(self, term: logic.Term, entries: Entries, others: Others = no_others) -> logic.Term:
         """Expand the quantifiers over messages and tokens in a ground term over the known `entries`.
 
         A quantifier over numbers that no relation guards remains. So does a residual one for the tuples in `others`.
         """
-        cache: dict[Term, Term] = {}
+        cache: dict[logic.Term, logic.Term] = {}
 
-        def expand(part: Term) -> Term:
+        def expand(part: logic.Term) -> logic.Term:
             result = cache.get(part)
             if result is None:
                 arguments = tuple(map(expand, part.arguments))
                 if part.operator == "forall":
                     result = self._expand_forall(arguments[:-1], arguments[-1], entries, others)
                 elif part.operator == "exists":
-                    result = negation(self._expand_forall(arguments[:-1], negation(arguments[-1]), entries, others))
+                    result = logic.negation(
+                        self._expand_forall(arguments[:-1], logic.negation(arguments[-1]), entries, others)
+                    )
                 else:
-                    result = rebuild(part, arguments)
+                    result = logic.rebuild(part, arguments)
                 cache[part] = result
             return result
 
         return expand(term)
 
-    def _expand_forall(self, variables: tuple[Term, ...], body: Term, entries: Entries, others: Others) -> Term:
-        inside = set(subterms(body))
+    def _expand_forall(
+        self, variables: tuple[logic.Term, ...], body: logic.Term, entries: Entries, others: Others
+    ) -> logic.Term:
+        inside = set(logic.subterms(body))
         variables = tuple(variable for variable in variables if variable in inside)
         if not variables:
             return body
         parts = _conjuncts(body)
         if len(parts) > 1:
-            return conjunction(self._expand_forall(variables, part, entries, others) for part in parts)
+            return logic.conjunction(self._expand_forall(variables, part, entries, others) for part in parts)
         guards = [g for g in find_guards(body) if g.name in entries and any(v in g.arguments for v in variables)]
         if guards:
             guard = max(guards, key=lambda g: len({v for v in variables if v in g.arguments}))
@@ -188,54 +180,56 @@ class Grounder:
                 for entry in entries[guard.name]
             ]
             other = others(guard.name, guard.arguments)
-            if other is not FALSE:
-                instances.append(self._expand_forall(variables, substitute(body, {guard: other}), entries, others))
-            return conjunction(instances)
+            if other is not logic.FALSE:
+                instances.append(
+                    self._expand_forall(variables, logic.substitute(body, {guard: other}), entries, others)
+                )
+            return logic.conjunction(instances)
         for variable in variables:
             values = self.list_finite_values(variable.sort)
             if values is not None:
                 rest = tuple(v for v in variables if v is not variable)
-                return conjunction(
-                    self._expand_forall(rest, substitute(body, {variable: v}), entries, others) for v in values
+                return logic.conjunction(
+                    self._expand_forall(rest, logic.substitute(body, {variable: v}), entries, others) for v in values
                 )
-        return for_all(variables, body)
+        return logic.for_all(variables, body)
 
 
 def _instantiate_entry(
-    variables: tuple[Term, ...], body: Term, guard: Term, entry: Entry
-) -> tuple[tuple[Term, ...], Term]:
+    variables: tuple[logic.Term, ...], body: logic.Term, guard: logic.Term, entry: Entry
+) -> tuple[tuple[logic.Term, ...], logic.Term]:
     """Instantiate `body` for one entry of its guard relation. Return the remaining variables and the instance."""
-    chosen: dict[Term, Term] = {}
-    same: list[tuple[Term, Term]] = []
+    chosen: dict[logic.Term, logic.Term] = {}
+    same: list[tuple[logic.Term, logic.Term]] = []
     for argument, column in zip(guard.arguments, entry.columns, strict=True):
         if argument in variables and argument not in chosen:
             chosen[argument] = column
         else:
             same.append((argument, column))
-    equalities = (equal(substitute(argument, chosen), column) for argument, column in same)
-    instance = substitute(body, {guard: TRUE, **chosen})
-    return tuple(variable for variable in variables if variable not in chosen), implication(
-        conjunction((entry.present, *equalities)), instance
+    equalities = (logic.equal(logic.substitute(argument, chosen), column) for argument, column in same)
+    instance = logic.substitute(body, {guard: logic.TRUE, **chosen})
+    return tuple(variable for variable in variables if variable not in chosen), logic.implication(
+        logic.conjunction((entry.present, *equalities)), instance
     )
 
 
-def _conjuncts(body: Term) -> tuple[Term, ...]:
+def _conjuncts(body: logic.Term) -> tuple[logic.Term, ...]:
     """Split `body` into formulas whose conjunction is equivalent to it."""
     if body.operator == "and":
         return tuple(part for argument in body.arguments for part in _conjuncts(argument))
     if body.operator == "=>":
         inner = _conjuncts(body.arguments[1])
-        return tuple(implication(body.arguments[0], part) for part in inner) if len(inner) > 1 else (body,)
+        return tuple(logic.implication(body.arguments[0], part) for part in inner) if len(inner) > 1 else (body,)
     if body.operator == "not":
         operand = body.arguments[0]
         if operand.operator == "or":
-            return tuple(part for argument in operand.arguments for part in _conjuncts(negation(argument)))
+            return tuple(part for argument in operand.arguments for part in _conjuncts(logic.negation(argument)))
         if operand.operator == "=>":
-            return (*_conjuncts(operand.arguments[0]), *_conjuncts(negation(operand.arguments[1])))
+            return (*_conjuncts(operand.arguments[0]), *_conjuncts(logic.negation(operand.arguments[1])))
     return (body,)
 
 
-def find_guards(body: Term) -> list[Term]:
+def find_guards(body: logic.Term) -> list[logic.Term]:
     """Return the guards of `body`: the applications whose falsity makes it true."""
     match body.operator:
         case "=>":
@@ -248,7 +242,7 @@ def find_guards(body: Term) -> list[Term]:
             return []
 
 
-def _required_applications(condition: Term) -> list[Term]:
+def _required_applications(condition: logic.Term) -> list[logic.Term]:
     if condition.operator == "and":
         return [guard for part in condition.arguments for guard in _required_applications(part)]
     return [condition] if condition.operator == "apply" else []
@@ -266,11 +260,11 @@ class GroundTermWriter:
         self.definitions: list[str] = []
         self.names: dict[str, tuple[str, ...]] = {}
         """The constants and functions that were used, each with its argument sorts followed by its result sort."""
-        self._cache: dict[Term, str] = {}
-        self._use_counts: dict[Term, int] = {}
-        self._has_variables_cache: dict[Term, bool] = {}
+        self._cache: dict[logic.Term, str] = {}
+        self._use_counts: dict[logic.Term, int] = {}
+        self._has_variables_cache: dict[logic.Term, bool] = {}
 
-    def count(self, roots: Iterable[Term]) -> None:
+    def count(self, roots: Iterable[logic.Term]) -> None:
         """Count the uses of each subterm of `roots`, to decide which ones get a definition."""
         waiting = list(roots)
         while waiting:
@@ -280,21 +274,21 @@ class GroundTermWriter:
                 waiting.extend(part.arguments)
 
     def sort(self, sort: str) -> str:
-        if sort in NUMERIC:
+        if sort in logic.NUMERIC:
             return "Int"
-        return BOOL if sort == BOOL else f"(_ BitVec {self._width(sort)})"
+        return logic.BOOL if sort == logic.BOOL else f"(_ BitVec {self._width(sort)})"
 
     def _width(self, sort: str) -> int:
         values = self.speller.list_finite_values(sort)
         assert values is not None
         return max(1, (len(values) - 1).bit_length())
 
-    def constant(self, term: Term) -> str:
+    def constant(self, term: logic.Term) -> str:
         values = self.speller.list_finite_values(term.sort)
         assert values is not None
         return f"#b{values.index(term):0{self._width(term.sort)}b}"
 
-    def text(self, term: Term) -> str:
+    def text(self, term: logic.Term) -> str:
         result = self._cache.get(term)
         if result is None:
             result = self._format_term(term)
@@ -305,7 +299,7 @@ class GroundTermWriter:
             self._cache[term] = result
         return result
 
-    def _format_term(self, term: Term) -> str:
+    def _format_term(self, term: logic.Term) -> str:
         match term.operator:
             case "variable":
                 return "?" + term.name
@@ -327,7 +321,7 @@ class GroundTermWriter:
             case operator:
                 return f"({operator} {' '.join(map(self.text, term.arguments))})"
 
-    def _has_variables(self, term: Term) -> bool:
+    def _has_variables(self, term: logic.Term) -> bool:
         result = self._has_variables_cache.get(term)
         if result is None:
             result = term.operator == "variable" or any(map(self._has_variables, term.arguments))
@@ -341,6 +335,6 @@ class GroundTermWriter:
     def format_range_assertion(self, name: str, sort: str) -> str | None:
         """Return an assertion that a bit vector is a value of its sort, or None if every bit pattern is."""
         values = self.speller.list_finite_values(sort)
-        if values is None or len(values) == 1 << self._width(sort) or sort == BOOL:
+        if values is None or len(values) == 1 << self._width(sort) or sort == logic.BOOL:
             return None
         return f"(assert (bvult {name} #b{len(values):0{self._width(sort)}b}))"

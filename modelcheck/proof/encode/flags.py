@@ -4,34 +4,25 @@ from __future__ import annotations
 
 from typing import assert_never
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import is_up
-from oneleader.modelcheck.proof.encode.logic import (
-    FALSE,
-    Term,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    negation,
-    number,
-)
 from oneleader.modelcheck.proof.encode.setting import cut_symbol
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
 from oneleader.spec.environment import ABLE, Flag, Flags
 from oneleader.spec.protocol import Message
 
 
-def encode_flags_match(before: IntermediateState, kind: str, process: Term, wanted: Flags) -> Term:
+def encode_flags_match(before: IntermediateState, kind: str, process: logic.Term, wanted: Flags) -> logic.Term:
     """Return the formula that the flags of a process have the `wanted` values."""
     flags = ((_read_flag(before, kind, process, flag), value) for flag, value in wanted)
-    return conjunction(holds if value else negation(holds) for holds, value in flags)
+    return logic.conjunction(holds if value else logic.negation(holds) for holds, value in flags)
 
 
-def is_able(before: IntermediateState, kind: str, process: Term) -> Term:
+def is_able(before: IntermediateState, kind: str, process: logic.Term) -> logic.Term:
     return encode_flags_match(before, kind, process, ABLE)
 
 
-def _read_flag(before: IntermediateState, kind: str, process: Term, flag: Flag) -> Term:
+def _read_flag(before: IntermediateState, kind: str, process: logic.Term, flag: Flag) -> logic.Term:
     match flag:
         case Flag.UP:
             return is_up(before.setting, before.view, kind, process)
@@ -41,13 +32,13 @@ def _read_flag(before: IntermediateState, kind: str, process: Term, flag: Flag) 
             assert_never(flag)
 
 
-def is_paused(before: IntermediateState, kind: str, process: Term) -> Term:
+def is_paused(before: IntermediateState, kind: str, process: logic.Term) -> logic.Term:
     clocks = before.setting.protocol.clocks
     pause = clocks.pause(kind) if clocks is not None else None
-    return FALSE if pause is None else before.view(f"{kind}.{pause.variable}", (process,))
+    return logic.FALSE if pause is None else before.view(f"{kind}.{pause.variable}", (process,))
 
 
-def encode_flag_changes(before: IntermediateState, kind: str, me: Term, wanted: Flags) -> Changes:
+def encode_flag_changes(before: IntermediateState, kind: str, me: logic.Term, wanted: Flags) -> Changes:
     """Return the changes that set the flags of the process `me` to the `wanted` values."""
     changes = Changes()
     for flag, value in wanted:
@@ -66,26 +57,26 @@ def encode_flag_changes(before: IntermediateState, kind: str, me: Term, wanted: 
     return changes
 
 
-def _set_flag(before: IntermediateState, symbol: str, me: Term, value: bool) -> Changes:
-    def new_value(arguments: tuple[Term, ...]) -> Term:
-        old_value, is_me = before.view(symbol, arguments), equal(arguments[0], me)
-        return disjunction((old_value, is_me)) if value else conjunction((old_value, negation(is_me)))
+def _set_flag(before: IntermediateState, symbol: str, me: logic.Term, value: bool) -> Changes:
+    def new_value(arguments: tuple[logic.Term, ...]) -> logic.Term:
+        old_value, is_me = before.view(symbol, arguments), logic.equal(arguments[0], me)
+        return logic.disjunction((old_value, is_me)) if value else logic.conjunction((old_value, logic.negation(is_me)))
 
     return {symbol: new_value}
 
 
-def _reset_counter(before: IntermediateState, symbol: str, me: Term) -> Changes:
-    def new_value(arguments: tuple[Term, ...]) -> Term:
+def _reset_counter(before: IntermediateState, symbol: str, me: logic.Term) -> Changes:
+    def new_value(arguments: tuple[logic.Term, ...]) -> logic.Term:
         old_value = before.view(symbol, arguments)
-        return choice(equal(arguments[0], me), number(0, old_value.sort), old_value)
+        return logic.choice(logic.equal(arguments[0], me), logic.number(0, old_value.sort), old_value)
 
     return {symbol: new_value}
 
 
-def may_receive(before: IntermediateState, message: Message, sender: Term, receiver: Term) -> Term:
+def may_receive(before: IntermediateState, message: Message, sender: logic.Term, receiver: logic.Term) -> logic.Term:
     """Return the formula that the receiver can act and is on the sender's side of any partition."""
     able = is_able(before, message.receiver, receiver)
     if not before.setting.splits:
         return able
     sides = (before.view(cut_symbol(message.sender), (sender,)), before.view(cut_symbol(message.receiver), (receiver,)))
-    return conjunction((able, equal(*sides)))
+    return logic.conjunction((able, logic.equal(*sides)))

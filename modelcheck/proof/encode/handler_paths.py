@@ -6,18 +6,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_expression
-from oneleader.modelcheck.proof.encode.logic import (
-    FALSE,
-    TRUE,
-    Term,
-    apply,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    negation,
-)
 from oneleader.modelcheck.proof.encode.setting import Setting, View, process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
@@ -31,24 +21,8 @@ from oneleader.modelcheck.proof.encode.values import (
     merge_values,
     read_variable,
 )
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    For,
-    If,
-    Let,
-    Pass,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
 from oneleader.spec.types import MapType, Type
 
 
@@ -61,8 +35,8 @@ class SendEffect:
     """
 
     message: str
-    to: Callable[[Term], Term]
-    carries: Callable[[Term], tuple[Term, ...]]
+    to: Callable[[logic.Term], logic.Term]
+    carries: Callable[[logic.Term], tuple[logic.Term, ...]]
 
 
 @dataclass(frozen=True)
@@ -75,22 +49,22 @@ class HandlerState:
     setting: Setting
     view: View
     kind: str
-    me: Term
+    me: logic.Term
     values: Mapping[str, Symbolic]
-    armed: Mapping[str, Term]
+    armed: Mapping[str, logic.Term]
     locals: Mapping[int, Symbolic] = field(default_factory=dict)
-    path: Term = TRUE
+    path: logic.Term = logic.TRUE
     sent: tuple[SendEffect, ...] = ()
-    fails: Term = FALSE
+    fails: logic.Term = logic.FALSE
 
     def scope(self) -> Scope:
         return Scope(self.setting, self.view, self.me, self.locals, self.values)
 
-    def with_failure(self, when: Term) -> HandlerState:
-        return replace(self, fails=disjunction((self.fails, conjunction((self.path, when)))))
+    def with_failure(self, when: logic.Term) -> HandlerState:
+        return replace(self, fails=logic.disjunction((self.fails, logic.conjunction((self.path, when)))))
 
 
-def begin_handler(setting: Setting, view: View, kind: str, me: Term) -> HandlerState:
+def begin_handler(setting: Setting, view: View, kind: str, me: logic.Term) -> HandlerState:
     """Read the variables and timers of the process `me` from a state."""
     declared = setting.kinds[kind]
     return HandlerState(
@@ -103,29 +77,29 @@ def begin_handler(setting: Setting, view: View, kind: str, me: Term) -> HandlerS
     )
 
 
-def execute(statements: tuple[Statement, ...], run: HandlerState) -> HandlerState:
+def execute(statements: tuple[ir.Statement, ...], run: HandlerState) -> HandlerState:
     """Execute `statements` symbolically, and return the resulting state."""
     for statement in statements:
         run = _execute(statement, run)
     return run
 
 
-def _execute(statement: Statement, run: HandlerState) -> HandlerState:
+def _execute(statement: ir.Statement, run: HandlerState) -> HandlerState:
     match statement:
-        case Assign():
+        case ir.Assign():
             return _assign(statement, run)
-        case If():
+        case ir.If():
             return _execute_if(statement, run)
-        case Send():
+        case ir.Send():
             receivers = as_members(encode_expression(statement.receiver, run.scope()))
             return _send(run, statement.message, receivers.has, statement)
-        case Broadcast():
+        case ir.Broadcast():
             kind = run.setting.messages[statement.message].receiver
-            others = (lambda p: negation(equal(p, run.me))) if kind == run.kind else (lambda _: TRUE)
+            others = (lambda p: logic.negation(logic.equal(p, run.me))) if kind == run.kind else (lambda _: logic.TRUE)
             return _send(run, statement.message, others, statement)
-        case Reset(timer, _, since):
+        case ir.Reset(timer, _, since):
             if since is None:
-                return replace(run, armed={**run.armed, timer: TRUE})
+                return replace(run, armed={**run.armed, timer: logic.TRUE})
             # The conformance check records each timer's origin here; see `conformance.emitted.protocol_steps`.
             origin = f"{since}/from/"
             notes = {
@@ -133,59 +107,61 @@ def _execute(statement: Statement, run: HandlerState) -> HandlerState:
                 for name, term in run.armed.items()
                 if name.startswith(origin)
             }
-            return replace(run.with_failure(negation(run.armed[since])), armed={**run.armed, timer: TRUE, **notes})
-        case Stop(timer):
-            return replace(run, armed={**run.armed, timer: FALSE})
-        case Let(local, value):
+            return replace(
+                run.with_failure(logic.negation(run.armed[since])), armed={**run.armed, timer: logic.TRUE, **notes}
+            )
+        case ir.Stop(timer):
+            return replace(run, armed={**run.armed, timer: logic.FALSE})
+        case ir.Let(local, value):
             return replace(run, locals={**run.locals, local.identity: encode_expression(value, run.scope())})
-        case For():
+        case ir.For():
             return _execute_for(statement, run)
-        case Call():
+        case ir.Call():
             return _call(statement, run)
-        case Assert(claim):
-            return run.with_failure(negation(encode_condition(claim, run.scope())))
-        case Unreachable():
-            return run.with_failure(TRUE)
-        case Pass() | Choose():
+        case ir.Assert(claim):
+            return run.with_failure(logic.negation(encode_condition(claim, run.scope())))
+        case ir.Unreachable():
+            return run.with_failure(logic.TRUE)
+        case ir.Pass() | ir.Choose():
             return run  # The chosen value is a parameter of the step.
-        case Wait():
+        case ir.Wait():
             raise TypeError("what waits is no step")
         case _:
             assert_never(statement)
 
 
-def _assign(statement: Assign, run: HandlerState) -> HandlerState:
+def _assign(statement: ir.Assign, run: HandlerState) -> HandlerState:
     of = run.setting.kinds[run.kind].variable(statement.variable).type
     value = encode_expression(statement.value, run.scope())
     stored: Type = of
     if isinstance(of, MapType) and not isinstance(statement.value.type, MapType):
         stored = of.value
     value = coerce_to_type(value, stored)
-    run = run.with_failure(negation(encode_in_range(run.setting, value, stored)))
+    run = run.with_failure(logic.negation(encode_in_range(run.setting, value, stored)))
     value = convert_for_storage(run.setting, value, stored)
     if isinstance(of, MapType) and stored is not of:
         value = _assign_map_entry(run.values[statement.variable], statement, value, run)
     return replace(run, values={**run.values, statement.variable: value})
 
 
-def _assign_map_entry(before: Symbolic, statement: Assign, value: Symbolic, run: HandlerState) -> Symbolic:
+def _assign_map_entry(before: Symbolic, statement: ir.Assign, value: Symbolic, run: HandlerState) -> Symbolic:
     """Return the map after an assignment to one entry, or to all entries if there is no key."""
     assert isinstance(before, Entries)
     if statement.key is None:
         return Entries(before.key, lambda _: value)
     key = as_term(encode_expression(statement.key, run.scope()))
-    return Entries(before.key, lambda other: merge_values(equal(other, key), value, before.at(other)))
+    return Entries(before.key, lambda other: merge_values(logic.equal(other, key), value, before.at(other)))
 
 
-def _execute_if(statement: If, run: HandlerState) -> HandlerState:
+def _execute_if(statement: ir.If, run: HandlerState) -> HandlerState:
     """Execute each arm where its condition is the first to hold, and merge the results from the last arm up."""
     before = run
     remaining = run.path
-    ends: list[tuple[Term, HandlerState]] = []
+    ends: list[tuple[logic.Term, HandlerState]] = []
     for arm in statement.arms:
-        holds = TRUE if arm.condition is None else encode_condition(arm.condition, before.scope())
-        ends.append((holds, replace(before, path=conjunction((remaining, holds)))))
-        remaining = conjunction((remaining, negation(holds)))
+        holds = logic.TRUE if arm.condition is None else encode_condition(arm.condition, before.scope())
+        ends.append((holds, replace(before, path=logic.conjunction((remaining, holds)))))
+        remaining = logic.conjunction((remaining, logic.negation(holds)))
     joined = before
     sent, fails = list(before.sent), [before.fails]
     after = [
@@ -196,43 +172,45 @@ def _execute_if(statement: If, run: HandlerState) -> HandlerState:
         fails.append(end.fails)
     for holds, end in reversed(after):
         joined = _merge_states(holds, end, joined)
-    return replace(joined, locals=before.locals, path=before.path, sent=tuple(sent), fails=disjunction(fails))
+    return replace(joined, locals=before.locals, path=before.path, sent=tuple(sent), fails=logic.disjunction(fails))
 
 
-def _merge_states(holds: Term, yes: HandlerState, no: HandlerState) -> HandlerState:
+def _merge_states(holds: logic.Term, yes: HandlerState, no: HandlerState) -> HandlerState:
     values = {
         name: yes.values[name] if yes.values[name] is no.values[name] else merge_values(holds, yes.values[name], old)
         for name, old in no.values.items()
     }
-    armed = {timer: choice(holds, yes.armed[timer], old) for timer, old in no.armed.items()}
+    armed = {timer: logic.choice(holds, yes.armed[timer], old) for timer, old in no.armed.items()}
     return replace(no, values=values, armed=armed)
 
 
-def _send(run: HandlerState, message: str, to: Callable[[Term], Term], statement: Send | Broadcast) -> HandlerState:
+def _send(
+    run: HandlerState, message: str, to: Callable[[logic.Term], logic.Term], statement: ir.Send | ir.Broadcast
+) -> HandlerState:
     setting, path = run.setting, run.path
-    payload: list[Term] = []
+    payload: list[logic.Term] = []
     has_receiver = setting.some(setting.messages[message].receiver, to)
     for argument, (_, of) in zip(statement.arguments, setting.messages[message].parameters, strict=True):
         value = coerce_to_type(encode_expression(argument, run.scope()), of)
         # A value that is sent to nobody cannot be out of range.
-        run = run.with_failure(conjunction((has_receiver, negation(encode_in_range(setting, value, of)))))
+        run = run.with_failure(logic.conjunction((has_receiver, logic.negation(encode_in_range(setting, value, of)))))
         payload += encode_columns(setting, value, of)
-    sending = SendEffect(message, lambda p: conjunction((path, to(p))), lambda _: tuple(payload))
+    sending = SendEffect(message, lambda p: logic.conjunction((path, to(p))), lambda _: tuple(payload))
     return replace(run, sent=(*run.sent, sending))
 
 
-def _call(statement: Call, run: HandlerState) -> HandlerState:
+def _call(statement: ir.Call, run: HandlerState) -> HandlerState:
     procedure = run.setting.protocol.procedure(statement.procedure)
     bound: dict[int, Symbolic] = {}
     for parameter, argument in zip(procedure.parameters, statement.arguments, strict=True):
         value = coerce_to_type(encode_expression(argument, run.scope()), parameter.type)
-        run = run.with_failure(negation(encode_in_range(run.setting, value, parameter.type)))
+        run = run.with_failure(logic.negation(encode_in_range(run.setting, value, parameter.type)))
         bound[parameter.identity] = value
     after = execute(procedure.body, replace(run, locals=bound))
     return replace(after, locals=run.locals)
 
 
-def _execute_for(statement: For, run: HandlerState) -> HandlerState:
+def _execute_for(statement: ir.For, run: HandlerState) -> HandlerState:
     """Execute a `for` loop.
 
     The body sends only to the loop element and assigns only map entries at that element. Iterations are therefore
@@ -241,12 +219,14 @@ def _execute_for(statement: For, run: HandlerState) -> HandlerState:
     setting = run.setting
     domain = as_members(encode_expression(statement.domain, run.scope()))
 
-    def body(element: Term) -> HandlerState:
-        entry_state = replace(run, locals={**run.locals, statement.variable.identity: element}, sent=(), fails=FALSE)
-        return execute(statement.body, replace(entry_state, path=conjunction((run.path, domain.has(element)))))
+    def body(element: logic.Term) -> HandlerState:
+        entry_state = replace(
+            run, locals={**run.locals, statement.variable.identity: element}, sent=(), fails=logic.FALSE
+        )
+        return execute(statement.body, replace(entry_state, path=logic.conjunction((run.path, domain.has(element)))))
 
     def update_map(name: str, before: Entries) -> Entries:
-        def at(key: Term) -> Symbolic:
+        def at(key: logic.Term) -> Symbolic:
             after = body(key).values[name]
             assert isinstance(after, Entries)
             return merge_values(domain.has(key), after.at(key), before.at(key))
@@ -270,8 +250,8 @@ def _execute_for(statement: For, run: HandlerState) -> HandlerState:
         for position, sending in enumerate(probe.sent)
     )
     fails = setting.some(domain.kind, lambda p: body(p).fails)
-    return replace(run, values=values, sent=run.sent + sent, fails=disjunction((run.fails, fails)))
+    return replace(run, values=values, sent=run.sent + sent, fails=logic.disjunction((run.fails, fails)))
 
 
-def _some_process(kind: str) -> Term:
-    return apply("some-process", process_sort(kind))
+def _some_process(kind: str) -> logic.Term:
+    return logic.apply("some-process", process_sort(kind))

@@ -2,18 +2,8 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import quantify_with_expansion
-from oneleader.modelcheck.proof.encode.logic import (
-    POSITION,
-    TRUE,
-    Term,
-    apply,
-    at_most,
-    conjunction,
-    equal,
-    implication,
-    negation,
-)
 from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable, process_sort
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
 from oneleader.spec.immutable import immutable
@@ -25,27 +15,27 @@ class InFlightMessage:
     """A symbolic message. `position` is empty if the network has no positions."""
 
     message: Message
-    sender: Term
-    receiver: Term
-    position: tuple[Term, ...]
-    columns: tuple[Term, ...]
+    sender: logic.Term
+    receiver: logic.Term
+    position: tuple[logic.Term, ...]
+    columns: tuple[logic.Term, ...]
 
-    def is_in_flight(self, view: View) -> Term:
+    def is_in_flight(self, view: View) -> logic.Term:
         return view(f"sent/{self.message.name}", (self.sender, self.receiver, *self.position, *self.columns))
 
-    def is_first(self, before: IntermediateState) -> Term:
+    def is_first(self, before: IntermediateState) -> logic.Term:
         """Return the formula that no message is ahead of this one. It is always true on an unordered network."""
         setting = before.setting
         if not self.position or setting.network.reordering:
-            return TRUE
+            return logic.TRUE
         parts = []
         for message in _list_link_messages(setting, self.message):
-            earlier = fresh_variable("k", POSITION)
+            earlier = fresh_variable("k", logic.POSITION)
             arguments = tuple(fresh_variable("x", sort) for _, of in message.parameters for sort in setting.columns(of))
             sent = before.view(f"sent/{message.name}", (self.sender, self.receiver, earlier, *arguments))
-            behind = implication(sent, at_most(self.position[0], earlier))
+            behind = logic.implication(sent, logic.at_most(self.position[0], earlier))
             parts.append(quantify_with_expansion(setting, (earlier, *arguments), behind, True))
-        return conjunction(parts)
+        return logic.conjunction(parts)
 
     def encode_removal(self, before: IntermediateState) -> Changes:
         """Return the changes that remove this message from the network."""
@@ -53,26 +43,26 @@ class InFlightMessage:
         for message in _list_link_messages(before.setting, self.message):
             symbol = f"sent/{message.name}"
 
-            def sent(arguments: tuple[Term, ...], symbol: str = symbol) -> Term:
+            def sent(arguments: tuple[logic.Term, ...], symbol: str = symbol) -> logic.Term:
                 pairs = zip(arguments, (self.sender, self.receiver, *self.position), strict=False)
-                is_this_message = conjunction(equal(argument, value) for argument, value in pairs)
-                return conjunction((before.view(symbol, arguments), negation(is_this_message)))
+                is_this_message = logic.conjunction(logic.equal(argument, value) for argument, value in pairs)
+                return logic.conjunction((before.view(symbol, arguments), logic.negation(is_this_message)))
 
             changes[symbol] = sent
         return changes
 
 
 def make_in_flight_message(
-    setting: Setting, message: Message, receiver: Term, columns: tuple[str, ...]
+    setting: Setting, message: Message, receiver: logic.Term, columns: tuple[str, ...]
 ) -> InFlightMessage:
     """Create an arbitrary message of one type. `columns` names the constants for its arguments."""
     sorts = (sort for _, of in message.parameters for sort in setting.columns(of))
     return InFlightMessage(
         message,
-        apply("sender", process_sort(message.sender)),
+        logic.apply("sender", process_sort(message.sender)),
         receiver,
-        (apply("position", POSITION),) if setting.has_positions else (),
-        tuple(apply(f"with/{name}", sort) for name, sort in zip(columns, sorts, strict=True)),
+        (logic.apply("position", logic.POSITION),) if setting.has_positions else (),
+        tuple(logic.apply(f"with/{name}", sort) for name, sort in zip(columns, sorts, strict=True)),
     )
 
 

@@ -2,18 +2,8 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import encode_leadership
-from oneleader.modelcheck.proof.encode.logic import (
-    FALSE,
-    NUMERIC,
-    TRUE,
-    Term,
-    apply,
-    conjunction,
-    disjunction,
-    equal,
-    number,
-)
 from oneleader.modelcheck.proof.encode.outcomes import encode_local_changes, encode_network_changes, run_start_handler
 from oneleader.modelcheck.proof.encode.setting import Setting, View
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
@@ -27,14 +17,14 @@ from oneleader.modelcheck.proof.encode.values import (
 from oneleader.spec.founders import kind_of
 
 
-def initial_view(setting: Setting, given: str = "") -> tuple[View, Term]:
+def initial_view(setting: Setting, given: str = "") -> tuple[View, logic.Term]:
     """Return the initial state, and the condition under which a start handler fails.
 
     The `given` constants are read from the symbols of the base state. If `given` is not empty, it prefixes their names,
     which makes them independent of that state.
     """
 
-    def blank(symbol: str, arguments: tuple[Term, ...]) -> Term:
+    def blank(symbol: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
         return blanks[symbol](arguments)
 
     setting.require_enough_values()
@@ -45,7 +35,7 @@ def initial_view(setting: Setting, given: str = "") -> tuple[View, Term]:
             if declared.given is not None:
                 # These are unconstrained symbols of the state itself. `claims.given` states what is known about them.
                 for part in setting.cells(name, declared.type):
-                    blanks[part.name] = lambda a, s=part.name, r=part.result: apply(given + s, r, *a)  # type: ignore[misc]
+                    blanks[part.name] = lambda a, s=part.name, r=part.result: logic.apply(given + s, r, *a)  # type: ignore[misc]
                 continue
             if declared.founders:
                 value: Symbolic = make_founders_set(kind_of(declared))
@@ -57,18 +47,18 @@ def initial_view(setting: Setting, given: str = "") -> tuple[View, Term]:
                     v, of, n, s, a[1:]
                 )  # type: ignore[misc]
         for timer in kind.timers:
-            blanks[f"{kind.name}/armed/{timer.name}"] = lambda _: FALSE
-        blanks[f"{kind.name}/up"] = lambda _: TRUE
+            blanks[f"{kind.name}/armed/{timer.name}"] = lambda _: logic.FALSE
+        blanks[f"{kind.name}/up"] = lambda _: logic.TRUE
     for symbol in setting.symbols.values():
-        zero = number(0, symbol.result) if symbol.result in NUMERIC else FALSE
+        zero = logic.number(0, symbol.result) if symbol.result in logic.NUMERIC else logic.FALSE
         blanks.setdefault(symbol.name, lambda _, zero=zero: zero)  # type: ignore[misc]
     owners = _map_symbols_to_kinds(setting)
 
-    def view(symbol: str, arguments: tuple[Term, ...]) -> Term:
+    def view(symbol: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
         owner = owners.get(symbol)
         if symbol == "led":
             holds, token = encode_leadership(setting, view, arguments[0])
-            return conjunction((holds, equal(arguments[1], token)))
+            return logic.conjunction((holds, logic.equal(arguments[1], token)))
         if owner is None:
             return blank(symbol, arguments)
         run, _ = run_start_handler(IntermediateState(setting, blank), owner, arguments[0])
@@ -82,7 +72,7 @@ def initial_view(setting: Setting, given: str = "") -> tuple[View, Term]:
         )
         for kind in setting.protocol.kinds
     ]
-    return view, disjunction(fails)
+    return view, logic.disjunction(fails)
 
 
 def _map_symbols_to_kinds(setting: Setting) -> dict[str, str]:

@@ -11,41 +11,26 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import product
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.fixed_size import find_guards
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    NUMERIC,
-    TRUE,
-    Term,
-    apply,
-    conjunction,
-    disjunction,
-    equal,
-    implication,
-    negation,
-    rebuild,
-    substitute,
-    subterms,
-)
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 
 INSTANTIATION_ROUNDS = 2
 """An instance can mention further messages, which trigger more instances. This limits the number of rounds."""
 
-Known = Mapping[str, Iterable[Term]]
+Known = Mapping[str, Iterable[logic.Term]]
 """The ground applications of each relation that occur in the formulas."""
 
 
 def instantiate_quantifiers(
-    setting: Setting, asserted: Sequence[Term], supposed: Sequence[Term]
-) -> tuple[tuple[Term, ...], tuple[Term, ...]]:
+    setting: Setting, asserted: Sequence[logic.Term], supposed: Sequence[logic.Term]
+) -> tuple[tuple[logic.Term, ...], tuple[logic.Term, ...]]:
     """Return quantifier-free consequences of `asserted` and `supposed`.
 
     The `supposed` formulas hold in every state, and are instantiated only at terms that the others give rise to. Raises
     Unprovable.
     """
-    witnesses: dict[tuple[Term, Term], Term] = {}
+    witnesses: dict[tuple[logic.Term, logic.Term], logic.Term] = {}
     first = [_Instantiator(setting, {}, (), witnesses).of(formula, True) for formula in asserted]
     formulas = first
     for _ in range(INSTANTIATION_ROUNDS):
@@ -58,20 +43,20 @@ def _is_relation(name: str) -> bool:
     return name == "led" or name.startswith("sent/")
 
 
-def _collect_relations(formulas: Iterable[Term]) -> Known:
-    result: dict[str, dict[Term, None]] = {}
-    seen: set[Term] = set()
+def _collect_relations(formulas: Iterable[logic.Term]) -> Known:
+    result: dict[str, dict[logic.Term, None]] = {}
+    seen: set[logic.Term] = set()
     for formula in formulas:
-        for part in subterms(formula, seen):
+        for part in logic.subterms(formula, seen):
             if part.operator == "apply" and _is_relation(part.name):
                 result.setdefault(part.name, {})[part] = None
     return result
 
 
-def _collect_numbers(formulas: Iterable[Term]) -> tuple[Term, ...]:
-    seen: set[Term] = set()
-    parts = (part for formula in formulas for part in subterms(formula, seen))
-    return tuple(dict.fromkeys(p for p in parts if p.sort in NUMERIC and p.operator in ("apply", "number")))
+def _collect_numbers(formulas: Iterable[logic.Term]) -> tuple[logic.Term, ...]:
+    seen: set[logic.Term] = set()
+    parts = (part for formula in formulas for part in logic.subterms(formula, seen))
+    return tuple(dict.fromkeys(p for p in parts if p.sort in logic.NUMERIC and p.operator in ("apply", "number")))
 
 
 @dataclass
@@ -80,107 +65,111 @@ class _Instantiator:
 
     setting: Setting
     known: Known
-    numbers: tuple[Term, ...]
-    witnesses: dict[tuple[Term, Term], Term]
-    _quantified: dict[Term, bool] = field(default_factory=dict)
-    _found: dict[tuple[Term, bool], Term] = field(default_factory=dict)
+    numbers: tuple[logic.Term, ...]
+    witnesses: dict[tuple[logic.Term, logic.Term], logic.Term]
+    _quantified: dict[logic.Term, bool] = field(default_factory=dict)
+    _found: dict[tuple[logic.Term, bool], logic.Term] = field(default_factory=dict)
 
-    def has_quantifier(self, part: Term) -> bool:
+    def has_quantifier(self, part: logic.Term) -> bool:
         result = self._quantified.get(part)
         if result is None:
             inside = part.operator in ("forall", "exists") or any(map(self.has_quantifier, part.arguments))
             result = self._quantified[part] = inside
         return result
 
-    def of(self, part: Term, holds: bool) -> Term:
+    def of(self, part: logic.Term, holds: bool) -> logic.Term:
         """Return a quantifier-free consequence of `part`, or of its negation if `holds` is false."""
         if not self.has_quantifier(part):
-            return part if holds else negation(part)
+            return part if holds else logic.negation(part)
         result = self._found.get((part, holds))
         if result is None:
             result = self._found[part, holds] = self._instantiate(part, holds)
         return result
 
-    def _instantiate(self, part: Term, holds: bool) -> Term:
+    def _instantiate(self, part: logic.Term, holds: bool) -> logic.Term:
         match part.operator:
             case "not":
                 return self.of(part.arguments[0], not holds)
             case "and" | "or":
-                join = conjunction if (part.operator == "and") is holds else disjunction
+                join = logic.conjunction if (part.operator == "and") is holds else logic.disjunction
                 return join(self.of(term, holds) for term in part.arguments)
             case "=>":
                 condition, consequence = part.arguments
-                join = disjunction if holds else conjunction
+                join = logic.disjunction if holds else logic.conjunction
                 return join((self.of(condition, not holds), self.of(consequence, holds)))
-            case "=" | "ite" if part.arguments[1].sort == BOOL:
+            case "=" | "ite" if part.arguments[1].sort == logic.BOOL:
                 condition, yes = part.arguments[:2]
-                no = part.arguments[2] if part.operator == "ite" else negation(yes)
-                first = disjunction((self.of(condition, False), self.of(yes, holds)))
-                return conjunction((first, disjunction((self.of(condition, True), self.of(no, holds)))))
+                no = part.arguments[2] if part.operator == "ite" else logic.negation(yes)
+                first = logic.disjunction((self.of(condition, False), self.of(yes, holds)))
+                return logic.conjunction((first, logic.disjunction((self.of(condition, True), self.of(no, holds)))))
             case "forall" | "exists":
                 *bound, body = part.arguments
                 if (part.operator == "forall") is holds:
-                    return self._instantiate_forall(tuple(bound), body if holds else negation(body))
-                return self.of(substitute(body, {term: self._witness(part, term) for term in bound}), holds)
+                    return self._instantiate_forall(tuple(bound), body if holds else logic.negation(body))
+                return self.of(logic.substitute(body, {term: self._witness(part, term) for term in bound}), holds)
             case _:
                 inside = self._expand_process_quantifiers(part)
-                return inside if holds else negation(inside)
+                return inside if holds else logic.negation(inside)
 
-    def _witness(self, part: Term, variable: Term) -> Term:
+    def _witness(self, part: logic.Term, variable: logic.Term) -> logic.Term:
         result = self.witnesses.get((part, variable))
         if result is None:
-            result = self.witnesses[part, variable] = apply(f"some.{len(self.witnesses)}", variable.sort)
+            result = self.witnesses[part, variable] = logic.apply(f"some.{len(self.witnesses)}", variable.sort)
         return result
 
-    def _expand_process_quantifiers(self, part: Term) -> Term:
+    def _expand_process_quantifiers(self, part: logic.Term) -> logic.Term:
         """Expand the quantifiers over processes inside a count or a comparison."""
         if not self.has_quantifier(part):
             return part
         if part.operator not in ("forall", "exists"):
-            return rebuild(part, tuple(map(self._expand_process_quantifiers, part.arguments)))
+            return logic.rebuild(part, tuple(map(self._expand_process_quantifiers, part.arguments)))
         *bound, body = part.arguments
         ranges = [self.setting.processes.get(term.sort.removeprefix("process/")) for term in bound]
         if any(values is None for values in ranges):
             raise UnprovableError("a quantifier over messages or numbers within a count")
         chosen = product(*(values for values in ranges if values is not None))
         parts = (
-            self._expand_process_quantifiers(substitute(body, dict(zip(bound, values, strict=True))))
+            self._expand_process_quantifiers(logic.substitute(body, dict(zip(bound, values, strict=True))))
             for values in chosen
         )
-        return conjunction(parts) if part.operator == "forall" else disjunction(parts)
+        return logic.conjunction(parts) if part.operator == "forall" else logic.disjunction(parts)
 
-    def _instantiate_forall(self, bound: tuple[Term, ...], body: Term) -> Term:
-        inside = set(subterms(body))
+    def _instantiate_forall(self, bound: tuple[logic.Term, ...], body: logic.Term) -> logic.Term:
+        inside = set(logic.subterms(body))
         bound = tuple(term for term in bound if term in inside)
         if not bound:
             return self.of(body, True)
         if body.operator == "and":
-            return conjunction(self._instantiate_forall(bound, part) for part in body.arguments)
+            return logic.conjunction(self._instantiate_forall(bound, part) for part in body.arguments)
         guards = [term for term in find_guards(body) if _is_relation(term.name) and set(bound) & set(term.arguments)]
         if guards:
             guard = max(guards, key=lambda term: len(set(bound) & set(term.arguments)))
-            return conjunction(
+            return logic.conjunction(
                 self._instantiate_match(bound, body, guard, term) for term in self.known.get(guard.name, ())
             )
         first, *others = bound
-        values = (FALSE, TRUE) if first.sort == BOOL else self.setting.enumerations.get(first.sort)
+        values = (logic.FALSE, logic.TRUE) if first.sort == logic.BOOL else self.setting.enumerations.get(first.sort)
         values = values or self.setting.processes.get(first.sort.removeprefix("process/"))
         values = values or tuple(term for term in self.numbers if term.sort == first.sort)
-        return conjunction(
-            self._instantiate_forall(tuple(others), substitute(body, {first: value})) for value in values
+        return logic.conjunction(
+            self._instantiate_forall(tuple(others), logic.substitute(body, {first: value})) for value in values
         )
 
-    def _instantiate_match(self, bound: tuple[Term, ...], body: Term, guard: Term, known: Term) -> Term:
+    def _instantiate_match(
+        self, bound: tuple[logic.Term, ...], body: logic.Term, guard: logic.Term, known: logic.Term
+    ) -> logic.Term:
         """Instantiate a universal formula for one known application of its guard relation."""
-        chosen: dict[Term, Term] = {}
-        pairs: list[tuple[Term, Term]] = []
+        chosen: dict[logic.Term, logic.Term] = {}
+        pairs: list[tuple[logic.Term, logic.Term]] = []
         for argument, value in zip(guard.arguments, known.arguments, strict=True):
             if argument in bound and argument not in chosen:
                 chosen[argument] = value
             else:
                 pairs.append((argument, value))
-        same = conjunction(equal(substitute(argument, chosen), value) for argument, value in pairs)
+        same = logic.conjunction(logic.equal(logic.substitute(argument, chosen), value) for argument, value in pairs)
         remaining = tuple(term for term in bound if term not in chosen)
         return (
-            TRUE if same is FALSE else self._instantiate_forall(remaining, implication(same, substitute(body, chosen)))
+            logic.TRUE
+            if same is logic.FALSE
+            else self._instantiate_forall(remaining, logic.implication(same, logic.substitute(body, chosen)))
         )

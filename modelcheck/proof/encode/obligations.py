@@ -18,6 +18,7 @@ from itertools import product
 from math import prod
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation
 from oneleader.modelcheck.proof.encode.ballots import kinds_with_ballots
 from oneleader.modelcheck.proof.encode.claims import (
@@ -33,18 +34,6 @@ from oneleader.modelcheck.proof.encode.claims import (
     make_history_claim,
 )
 from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    NUMBER,
-    TRUE,
-    Term,
-    apply,
-    conjunction,
-    disjunction,
-    negation,
-    substitute,
-    subterms,
-)
 from oneleader.modelcheck.proof.encode.logic import number as literal
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view, process_sort
 from oneleader.modelcheck.proof.encode.smtlib import (
@@ -78,7 +67,7 @@ class Goal:
 
     name: str
     text: str
-    formula: Term
+    formula: logic.Term
 
 
 @immutable
@@ -141,7 +130,7 @@ class _EncodedClaim:
         self._goals: dict[frozenset[str], Goal | None] = {frozenset(): None}
         before = base_view(setting)
 
-        def read(symbol: str, arguments: tuple[Term, ...]) -> Term:
+        def read(symbol: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
             self._reads.add(symbol)
             return before(symbol, arguments)
 
@@ -164,7 +153,10 @@ def build_obligations(setting: Setting, invariant: Invariant) -> tuple[Obligatio
 def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obligation]:
     _reject_reserved_names(setting)
     start, fails = initial_view(setting)
-    initial_goals = (Goal(FAILURE, STANDARD_TEXTS[FAILURE], negation(fails)), *_make_goals(invariant.claims, start))
+    initial_goals = (
+        Goal(FAILURE, STANDARD_TEXTS[FAILURE], logic.negation(fails)),
+        *_make_goals(invariant.claims, start),
+    )
     before = base_view(setting)
     title = "the initial state satisfies the invariant"
     yield Obligation(
@@ -179,9 +171,9 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
     hypotheses = tuple(claim.hypothesis for claim in encoded)
     steps = encode_steps(setting, before)
     for number, unit in enumerate(steps, start=1):
-        no_failure = Goal(FAILURE, STANDARD_TEXTS[FAILURE], negation(unit.fails))
+        no_failure = Goal(FAILURE, STANDARD_TEXTS[FAILURE], logic.negation(unit.fails))
         affected = [goal for claim in encoded if (goal := claim.encode_after(unit)) is not None]
-        goals = (*((no_failure,) if no_failure.formula is not TRUE else ()), *affected)
+        goals = (*((no_failure,) if no_failure.formula is not logic.TRUE else ()), *affected)
         title = f"the invariant is preserved by: {unit.name}"
         if goals:
             yield Obligation(f"step-{number:02}", title, hypotheses, unit, goals)
@@ -199,7 +191,7 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
                 continue
             after = unit.after_named(setting)
             same = encode_unchanged(setting, step_claim.reads & set(unit.changes), before, after)
-            formula = disjunction((step_claim.holds(before, after), same))
+            formula = logic.disjunction((step_claim.holds(before, after), same))
             title = f"{step_claim.name} holds for: {unit.name}"
             goal = Goal(step_claim.name, step_claim.text, formula)
             yield Obligation(f"step-property-{step_claim.name}-{number:02}", title, hypotheses, unit, (goal,))
@@ -221,14 +213,14 @@ def _reject_reserved_names(setting: Setting) -> None:
             )
 
 
-def _mentions_post_state(formula: Term) -> bool:
+def _mentions_post_state(formula: logic.Term) -> bool:
     """Return whether a formula mentions a symbol that the step changes. If not, it is already a hypothesis."""
-    return any(part.operator == "apply" and part.name.startswith(POST_STATE_PREFIX) for part in subterms(formula))
+    return any(part.operator == "apply" and part.name.startswith(POST_STATE_PREFIX) for part in logic.subterms(formula))
 
 
 def _declare_founders(setting: Setting) -> tuple[tuple[str, tuple[str, ...], str], ...]:
     kinds = dict.fromkeys(kind_of(variable) for variable in find_founder_variables(setting.protocol))
-    return tuple((founders_name(kind), (process_sort(kind),), BOOL) for kind in kinds)
+    return tuple((founders_name(kind), (process_sort(kind),), logic.BOOL) for kind in kinds)
 
 
 def _declare_minority(setting: Setting) -> tuple[tuple[str, tuple[str, ...], str], ...]:
@@ -237,7 +229,7 @@ def _declare_minority(setting: Setting) -> tuple[tuple[str, tuple[str, ...], str
     assert leader.elected_by is not None
     voters_type = leader.elected_by.type
     assert isinstance(voters_type, SetType)
-    return ((f"minority/{voters_type.of.kind}", (process_sort(voters_type.of.kind),), BOOL),)
+    return ((f"minority/{voters_type.of.kind}", (process_sort(voters_type.of.kind),), logic.BOOL),)
 
 
 # Text ----------------------------------------------------------------------------------------------------------------
@@ -289,7 +281,7 @@ def render_obligation(
 
 
 def _define_hypothesis(printer: Printer, hypothesis: Goal) -> str:
-    definition = printer.render_definition(BEFORE + hypothesis.name, (), BOOL, hypothesis.formula)
+    definition = printer.render_definition(BEFORE + hypothesis.name, (), logic.BOOL, hypothesis.formula)
     return f"\n{format_comment(f'{hypothesis.name}: {hypothesis.text}')}{definition}\n"
 
 
@@ -314,9 +306,9 @@ def _render_goal_query(
             formula = hypothesis.formula if terms is None else _instantiate(hypothesis.formula, tuple(terms))
             if terms is None:
                 names.append(hypothesis.name)
-                defined = apply(BEFORE + hypothesis.name, BOOL)
+                defined = logic.apply(BEFORE + hypothesis.name, logic.BOOL)
                 lines.append(printer.render_assertion(defined, CORE_NAME_PREFIX + name if cores else ""))
-            elif formula is not TRUE:
+            elif formula is not logic.TRUE:
                 lines.append(f"; {hypothesis.name}, instantiated for the processes and numbers of this goal\n")
                 lines.append(printer.render_assertion(formula, CORE_NAME_PREFIX + name if cores else ""))
     lines.append(printer.render_assertion(negated.formula) + "(check-sat)\n")
@@ -336,24 +328,24 @@ EVERYWHERE_SUFFIX = "/everywhere"
 class NegatedGoals:
     """The negation of some goals, with Skolem constants for their outer universal quantifiers."""
 
-    constants: tuple[Term, ...]
-    formula: Term
+    constants: tuple[logic.Term, ...]
+    formula: logic.Term
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
 def negate_goals(goals: tuple[Goal, ...]) -> NegatedGoals:
     """Negate the conjunction of `goals`, Skolemizing each goal's outer universal quantifier."""
-    constants: list[Term] = []
+    constants: list[logic.Term] = []
     parts = []
     for goal in goals:
         formula = goal.formula
         if formula.operator == "forall":
             *bound, body = formula.arguments
-            skolems = [apply(f"some/{len(constants) + i + 1}", variable.sort) for i, variable in enumerate(bound)]
+            skolems = [logic.apply(f"some/{len(constants) + i + 1}", variable.sort) for i, variable in enumerate(bound)]
             constants += skolems
-            formula = substitute(body, dict(zip(bound, skolems, strict=True)))
-        parts.append(negation(formula))
-    return NegatedGoals(tuple(constants), disjunction(parts))
+            formula = logic.substitute(body, dict(zip(bound, skolems, strict=True)))
+        parts.append(logic.negation(formula))
+    return NegatedGoals(tuple(constants), logic.disjunction(parts))
 
 
 def render_combined_query(setting: Setting, obligation: Obligation, cache: dict[object, str] | None = None) -> str:
@@ -371,12 +363,12 @@ def render_combined_query(setting: Setting, obligation: Obligation, cache: dict[
 
 MAX_INSTANCE_TERMS = 100_000
 """A hypothesis keeps its quantifiers if its instances would have more terms than this, as with two messages."""
-Choices = list[tuple[Term, ...]]
+Choices = list[tuple[logic.Term, ...]]
 """Tuples of terms to substitute for the variables of a universal formula."""
 
 
 def _choose_instantiations(
-    setting: Setting, obligation: Obligation, hypothesis: Goal, constants: tuple[Term, ...]
+    setting: Setting, obligation: Obligation, hypothesis: Goal, constants: tuple[logic.Term, ...]
 ) -> Iterator[tuple[str, Choices | None]]:
     """Yield the forms in which a hypothesis is asserted, each as a name and its instances (None for the whole).
 
@@ -392,32 +384,34 @@ def _choose_instantiations(
         return
     bound = hypothesis.formula.arguments[:-1]
     terms = [*constants, *(obligation.unit.constants if obligation.unit is not None else ())]
-    ranges: dict[str, list[Term]] = {}
+    ranges: dict[str, list[logic.Term]] = {}
     for term in terms:
         ranges.setdefault(term.sort, []).append(term)
-    numbers = ranges.setdefault(NUMBER, [])
+    numbers = ranges.setdefault(logic.NUMBER, [])
     for symbol in setting.symbols.values():
-        if symbol.result == NUMBER and len(symbol.arguments) == 1:
-            numbers += [apply(symbol.name, NUMBER, process) for process in ranges.get(symbol.arguments[0], [])]
+        if symbol.result == logic.NUMBER and len(symbol.arguments) == 1:
+            numbers += [
+                logic.apply(symbol.name, logic.NUMBER, process) for process in ranges.get(symbol.arguments[0], [])
+            ]
     if prod(len(ranges.get(v.sort, [])) for v in bound) * _summarize(hypothesis.formula).size > MAX_INSTANCE_TERMS:
         yield hypothesis.name, None
         return
     yield hypothesis.name, list(product(*(ranges.get(v.sort, []) for v in bound)))
     token = _literal_token(setting)
     if token is not None:
-        ranges[NUMBER] = [*numbers, token]
+        ranges[logic.NUMBER] = [*numbers, token]
         choices = product(*(ranges.get(v.sort, []) for v in bound))
         yield hypothesis.name + AT_TOKEN_SUFFIX, [chosen for chosen in choices if token in chosen]
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
-def _instantiate(formula: Term, choices: tuple[tuple[Term, ...], ...]) -> Term:
+def _instantiate(formula: logic.Term, choices: tuple[tuple[logic.Term, ...], ...]) -> logic.Term:
     """Return the conjunction of the instances of a universal formula."""
     *bound, body = formula.arguments
-    return conjunction(substitute(body, dict(zip(bound, chosen, strict=True))) for chosen in choices)
+    return logic.conjunction(logic.substitute(body, dict(zip(bound, chosen, strict=True))) for chosen in choices)
 
 
-def _literal_token(setting: Setting) -> Term | None:
+def _literal_token(setting: Setting) -> logic.Term | None:
     """Return the fencing token if the spec gives it as a literal."""
     leader = setting.protocol.leader
     if leader is None or not isinstance(leader.token, Constant):
@@ -433,8 +427,8 @@ class _Summary(NamedTuple):
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
-def _summarize(formula: Term) -> _Summary:
-    parts = list(subterms(formula))
+def _summarize(formula: logic.Term) -> _Summary:
+    parts = list(logic.subterms(formula))
     return _Summary(len(parts), largest_literal(parts), kinds_with_ballots(parts))
 
 

@@ -14,18 +14,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import combinations, pairwise, product
 from operator import neg
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    NUMERIC,
-    TRUE,
-    Term,
-    apply,
-    conjunction,
-    disjunction,
-    unfold_definitions,
-)
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.numbers import (
     are_comparable,
@@ -41,21 +31,21 @@ from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.encode.smtlib import quorum_kinds
 
 Clause = tuple[int, ...]
-Case = tuple[int, Term | None, int]
+Case = tuple[int, logic.Term | None, int]
 """(literal, base, offset): if the literal is true, the number is `base + offset`. A base of None stands for zero."""
 
 TRUE_LITERAL = 1
 """The literal that is always true."""
 
 
-def define_exact_quorums(setting: Setting) -> dict[str, Callable[[tuple[Term, ...]], Term]]:
+def define_exact_quorums(setting: Setting) -> dict[str, Callable[[tuple[logic.Term, ...]], logic.Term]]:
     """Return the definition of each `quorum/KIND` as a function of the membership bits."""
     return {f"quorum/{kind}": _make_quorum_predicate(minimal_quorums(setting, kind)) for kind in quorum_kinds(setting)}
 
 
-def _make_quorum_predicate(smallest: tuple[frozenset[int], ...]) -> Callable[[tuple[Term, ...]], Term]:
-    return lambda membership: disjunction(
-        conjunction(membership[index] for index in sorted(quorum)) for quorum in smallest
+def _make_quorum_predicate(smallest: tuple[frozenset[int], ...]) -> Callable[[tuple[logic.Term, ...]], logic.Term]:
+    return lambda membership: logic.disjunction(
+        logic.conjunction(membership[index] for index in sorted(quorum)) for quorum in smallest
     )
 
 
@@ -70,15 +60,15 @@ class CnfBuilder:
         self.clauses: list[Clause] = [(TRUE_LITERAL,)]
         self.variables = 1
         self.meaning: dict[int, str] = {}
-        self._literals: dict[Term, int] = {}
+        self._literals: dict[logic.Term, int] = {}
         self._atoms: dict[tuple[object, ...], int] = {}
         self._gates: dict[tuple[int, ...], int] = {}
-        self._cases: dict[Term, list[tuple[int, Term]]] = {}
-        self._numbers: dict[Term, list[Case]] = {}
-        self._differences: dict[tuple[Term | None, Term | None], dict[int, int]] = {}
+        self._cases: dict[logic.Term, list[tuple[int, logic.Term]]] = {}
+        self._numbers: dict[logic.Term, list[Case]] = {}
+        self._differences: dict[tuple[logic.Term | None, logic.Term | None], dict[int, int]] = {}
         self._scaled_limits: set[int] = set()
-        self._applications: dict[tuple[object, ...], list[tuple[tuple[tuple[Term | None, int], ...], int]]] = {}
-        self._values: dict[str, tuple[Term, ...]] = dict(setting.enumerations)
+        self._applications: dict[tuple[object, ...], list[tuple[tuple[tuple[logic.Term | None, int], ...], int]]] = {}
+        self._values: dict[str, tuple[logic.Term, ...]] = dict(setting.enumerations)
         for kind, processes in setting.processes.items():
             self._values[f"process/{kind}"] = processes
 
@@ -92,12 +82,12 @@ class CnfBuilder:
         if TRUE_LITERAL not in clause:
             self.clauses.append(tuple(dict.fromkeys(literal for literal in clause if literal != -TRUE_LITERAL)))
 
-    def require(self, term: Term) -> None:
+    def require(self, term: logic.Term) -> None:
         """Assert a quantifier-free formula."""
         for clause in self.clauses_of(term):
             self.add(*clause)
 
-    def clauses_of(self, term: Term) -> list[Clause]:
+    def clauses_of(self, term: logic.Term) -> list[Clause]:
         """Convert a formula to clauses over the literals of its subformulas."""
         if term.operator == "and":
             return [clause for part in term.arguments for clause in self.clauses_of(part)]
@@ -112,14 +102,14 @@ class CnfBuilder:
 
     # Literals
 
-    def literal(self, term: Term) -> int:
+    def literal(self, term: logic.Term) -> int:
         """Return a literal that is equivalent to the formula `term`."""
         result = self._literals.get(term)
         if result is None:
             result = self._literals[term] = self._encode_formula(term)
         return result
 
-    def _encode_formula(self, term: Term) -> int:
+    def _encode_formula(self, term: logic.Term) -> int:
         match term.operator:
             case "true":
                 return TRUE_LITERAL
@@ -172,11 +162,11 @@ class CnfBuilder:
     def _encode_or(self, parts: Iterable[int]) -> int:
         return -self.all_of(-part for part in parts)
 
-    def _encode_equal(self, left: Term, right: Term) -> int:
-        if left.sort == BOOL:
+    def _encode_equal(self, left: logic.Term, right: logic.Term) -> int:
+        if left.sort == logic.BOOL:
             left_literal, right_literal = self.literal(left), self.literal(right)
             return self._encode_ite(left_literal, right_literal, -right_literal)
-        if left.sort in NUMERIC:
+        if left.sort in logic.NUMERIC:
             return self.all_of((self._encode_at_most(left, right), self._encode_at_most(right, left)))
         others = {value: when for when, value in self.values(right)}
         return self._encode_or(
@@ -185,27 +175,27 @@ class CnfBuilder:
 
     # Values of finite sorts
 
-    def values(self, term: Term) -> list[tuple[int, Term]]:
+    def values(self, term: logic.Term) -> list[tuple[int, logic.Term]]:
         """Return (literal, value) pairs for a term of a finite sort. Exactly one of the literals is true."""
         result = self._cases.get(term)
         if result is None:
             result = self._cases[term] = self._encode_values(term)
         return result
 
-    def _encode_values(self, term: Term) -> list[tuple[int, Term]]:
+    def _encode_values(self, term: logic.Term) -> list[tuple[int, logic.Term]]:
         if term.operator == "constant":
             return [(TRUE_LITERAL, term)]
         if term.operator == "ite":
             condition, yes, no = term.arguments
             when = self.literal(condition)
-            gathered: dict[Term, list[int]] = {}
+            gathered: dict[logic.Term, list[int]] = {}
             for sign, part in ((when, yes), (-when, no)):
                 for inner, value in self.values(part):
                     gathered.setdefault(value, []).append(self.all_of((sign, inner)))
             return [(self._encode_or(parts), value) for value, parts in gathered.items()]
         if term.operator != "apply":
             raise UnprovableError(f"`{term.operator}` as a value")
-        merged: dict[Term, list[int]] = {}
+        merged: dict[logic.Term, list[int]] = {}
         for when, arguments in self._enumerate_arguments(term.arguments):
             key = (term.name, *arguments)
             for value in self._values[term.sort]:
@@ -225,12 +215,12 @@ class CnfBuilder:
             result = self._atoms[key] = self.fresh(meaning)
         return result
 
-    def _list_cases(self, argument: Term) -> Sequence[tuple[int, Term]]:
-        if argument.sort in NUMERIC:
+    def _list_cases(self, argument: logic.Term) -> Sequence[tuple[int, logic.Term]]:
+        if argument.sort in logic.NUMERIC:
             return [(TRUE_LITERAL, argument)]
-        return self._boolean_cases(argument) if argument.sort == BOOL else self.values(argument)
+        return self._boolean_cases(argument) if argument.sort == logic.BOOL else self.values(argument)
 
-    def _enumerate_arguments(self, arguments: tuple[Term, ...]) -> list[tuple[int, tuple[Term, ...]]]:
+    def _enumerate_arguments(self, arguments: tuple[logic.Term, ...]) -> list[tuple[int, tuple[logic.Term, ...]]]:
         """Enumerate the values of the finite arguments, each with its condition. Numeric arguments are unchanged."""
         ranges = [self._list_cases(argument) for argument in arguments]
         return [
@@ -238,20 +228,20 @@ class CnfBuilder:
             for chosen in product(*ranges)
         ]
 
-    def _boolean_cases(self, term: Term) -> list[tuple[int, Term]]:
-        if term is TRUE or term is FALSE:
+    def _boolean_cases(self, term: logic.Term) -> list[tuple[int, logic.Term]]:
+        if term is logic.TRUE or term is logic.FALSE:
             return [(TRUE_LITERAL, term)]
         truth = self.literal(term)
-        return [(truth, TRUE), (-truth, FALSE)]
+        return [(truth, logic.TRUE), (-truth, logic.FALSE)]
 
-    def _encode_predicate(self, term: Term) -> int:
+    def _encode_predicate(self, term: logic.Term) -> int:
         """Encode a predicate application. Its numeric arguments are recorded, so that `close` can add congruence."""
         cases = []
         for when, arguments in self._enumerate_arguments(term.arguments):
-            numbers = [self.number(argument) for argument in arguments if argument.sort in NUMERIC]
+            numbers = [self.number(argument) for argument in arguments if argument.sort in logic.NUMERIC]
             for chosen in product(*numbers):
                 places = tuple((base, offset) for _, base, offset in chosen)
-                rest = tuple(argument for argument in arguments if argument.sort not in NUMERIC)
+                rest = tuple(argument for argument in arguments if argument.sort not in logic.NUMERIC)
                 key = (term.name, rest)
                 atom = self._atoms.get((*key, places))
                 if atom is None:
@@ -272,14 +262,14 @@ class CnfBuilder:
 
     # Numbers
 
-    def number(self, term: Term) -> list[Case]:
+    def number(self, term: logic.Term) -> list[Case]:
         """Return the cases of a numeric term, each as a condition and a `base + offset`."""
         result = self._numbers.get(term)
         if result is None:
             result = self._numbers[term] = self._encode_number(term)
         return result
 
-    def _encode_number(self, term: Term) -> list[Case]:
+    def _encode_number(self, term: logic.Term) -> list[Case]:
         match term.operator:
             case "number":
                 return [(TRUE_LITERAL, None, term.value)]
@@ -287,7 +277,7 @@ class CnfBuilder:
                 condition, yes, no = term.arguments
                 when = self.literal(condition)
                 cases = [(sign, case) for sign, part in ((when, yes), (-when, no)) for case in self.number(part)]
-                gathered: dict[tuple[Term | None, int], list[int]] = {}
+                gathered: dict[tuple[logic.Term | None, int], list[int]] = {}
                 for sign, (inner, base, offset) in cases:
                     gathered.setdefault((base, offset), []).append(self.all_of((sign, inner)))
                 return [(self._encode_or(parts), *key) for key, parts in gathered.items()]
@@ -306,7 +296,7 @@ class CnfBuilder:
                     )
                 return result
             case "*":
-                products: dict[tuple[Term | None, int], list[int]] = {}
+                products: dict[tuple[logic.Term | None, int], list[int]] = {}
                 for (left_condition, base, offset), (right_condition, other_base, other_offset) in product(
                     *map(self.number, term.arguments)
                 ):
@@ -322,12 +312,12 @@ class CnfBuilder:
             case "apply":
                 cases_of: list[Case] = []
                 for when, arguments in self._enumerate_arguments(term.arguments):
-                    cases_of.append((when, apply(term.name, term.sort, *arguments), 0))
+                    cases_of.append((when, logic.apply(term.name, term.sort, *arguments), 0))
                 return cases_of
             case operator:
                 raise UnprovableError(f"`{operator}` of numbers in a formula that is to be propositional")
 
-    def _encode_at_most(self, left: Term, right: Term) -> int:
+    def _encode_at_most(self, left: logic.Term, right: logic.Term) -> int:
         cases = []
         for (left_condition, base, offset), (right_condition, other_base, other_offset) in product(
             self.number(left), self.number(right)
@@ -339,7 +329,7 @@ class CnfBuilder:
             )
         return self._encode_or(cases)
 
-    def _difference(self, left: Term | None, right: Term | None, limit: int) -> int:
+    def _difference(self, left: logic.Term | None, right: logic.Term | None, limit: int) -> int:
         """Return the literal for `left - right <= limit`."""
         if left is right:
             return TRUE_LITERAL if limit >= 0 else -TRUE_LITERAL
@@ -398,7 +388,7 @@ class CnfBuilder:
 
 
 def unfold_step_and_quorums(
-    setting: Setting, changes: Mapping[str, Callable[[tuple[Term, ...]], Term]], term: Term
-) -> Term:
+    setting: Setting, changes: Mapping[str, Callable[[tuple[logic.Term, ...]], logic.Term]], term: logic.Term
+) -> logic.Term:
     """Replace the post-state symbols and the quorum predicates in `term` with their definitions."""
-    return unfold_definitions(term, {**define_exact_quorums(setting), **changes})
+    return logic.unfold_definitions(term, {**define_exact_quorums(setting), **changes})

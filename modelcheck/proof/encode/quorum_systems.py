@@ -12,21 +12,9 @@ from itertools import combinations_with_replacement
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator, inline_calls
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, quorum_sort, resize_setting
 from oneleader.modelcheck.semantics.properties import meets_definition
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Definition,
-    ElapsedTicks,
-    IsArmed,
-    IsPaused,
-    IsUp,
-    LeaderQuantification,
-    MessageQuantification,
-    Read,
-    Size,
-    Subset,
-)
 from oneleader.spec.types import BOOL, SetType
 
 SAMPLE_SIZES = (1, 2, 3, 4, 5)
@@ -35,7 +23,7 @@ SAMPLE_SIZES = (1, 2, 3, 4, 5)
 @immutable
 class QuorumSystem:
     kind: str
-    definition: Definition
+    definition: ir.Definition
 
     @property
     def is_built_in(self) -> bool:
@@ -72,12 +60,20 @@ def _is_quorum_like(setting: Setting, system: QuorumSystem) -> bool:
     parts = list(walk_nodes(inline_calls(setting.protocol, definition.body)))
     if any(
         isinstance(
-            part, Read | Apply | IsUp | IsArmed | ElapsedTicks | IsPaused | MessageQuantification | LeaderQuantification
+            part,
+            ir.Read
+            | ir.Apply
+            | ir.IsUp
+            | ir.IsArmed
+            | ir.ElapsedTicks
+            | ir.IsPaused
+            | ir.MessageQuantification
+            | ir.LeaderQuantification,
         )
         for part in parts
     ):
         return False  # The definition depends on the state.
-    if not any(isinstance(part, Size | Subset) for part in parts):
+    if not any(isinstance(part, ir.Size | ir.Subset) for part in parts):
         return False
     try:
         CountTranslator(setting.protocol, definition).condition("a")

@@ -18,12 +18,9 @@ from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, 
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, quorum_kinds
 from oneleader.modelcheck.proof.encode.values import from_columns
 from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import (
-    Apply,
-    Definition,
-)
 from oneleader.spec.show import show
 from oneleader.spec.types import ProcessType
 
@@ -55,7 +52,7 @@ def _reject_local_quorum(setting: Setting) -> None:
 
 
 def _build_fixed_size_obligations(
-    setting: Setting, kind: str, definition: Definition, size: int
+    setting: Setting, kind: str, definition: ir.Definition, size: int
 ) -> list[QuorumObligation]:
     """Build the obligations that the enumerated quorums match the definition, and that any two intersect."""
     names = [f"in.{index + 1}" for index in range(size)]
@@ -87,7 +84,7 @@ def _build_fixed_size_obligations(
 
 
 def _make_definition_renderer(
-    setting: Setting, kind: str, definition: Definition, size: int
+    setting: Setting, kind: str, definition: ir.Definition, size: int
 ) -> Callable[[list[str]], str]:
     """Return a function that renders the definition over named membership bits.
 
@@ -106,7 +103,7 @@ def _make_definition_renderer(
     return _make_expanded_renderer(setting, kind, definition) if counts.groups else render_count
 
 
-def _make_expanded_renderer(setting: Setting, kind: str, definition: Definition) -> Callable[[list[str]], str]:
+def _make_expanded_renderer(setting: Setting, kind: str, definition: ir.Definition) -> Callable[[list[str]], str]:
     for other, count in setting.size.items():
         if count is None and other in _collect_kinds(setting, definition):
             raise UnprovableError(f"a quorum of {kind}s that depends on the number of {other}s", definition.span)
@@ -121,16 +118,16 @@ def _make_expanded_renderer(setting: Setting, kind: str, definition: Definition)
     return render
 
 
-def encode_set_predicate(setting: Setting, definition: Definition, inside: tuple[Term, ...]) -> Term:
+def encode_set_predicate(setting: Setting, definition: ir.Definition, inside: tuple[Term, ...]) -> Term:
     """Encode a predicate on one set over the membership bits `inside`. All sizes must be fixed."""
     parameter = definition.parameters[0]
     of = from_columns(setting, inside, parameter.type)
     return encode_condition(definition.body, Scope(setting, base_view(setting), None, {parameter.identity: of}))
 
 
-def _collect_kinds(setting: Setting, definition: Definition) -> frozenset[str]:
+def _collect_kinds(setting: Setting, definition: ir.Definition) -> frozenset[str]:
     """Return the process types that a definition mentions, directly or through other definitions."""
     parts = tuple(walk_nodes(definition.body))
-    used = (setting.protocol.definition(part.definition) for part in parts if isinstance(part, Apply))
+    used = (setting.protocol.definition(part.definition) for part in parts if isinstance(part, ir.Apply))
     inside = (_collect_kinds(setting, callee) for callee in used)
     return frozenset(part.kind for part in parts if isinstance(part, ProcessType)).union(*inside)

@@ -10,29 +10,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.spec import protocol as ir
 from oneleader.spec.fields import with_parts
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Arithmetic,
-    Compare,
-    Comparison,
-    Conditional,
-    Connective,
-    Constant,
-    Definition,
-    Everyone,
-    Expression,
-    Local,
-    Logical,
-    Not,
-    Operator,
-    Protocol,
-    SetOperation,
-    SetOperator,
-    Size,
-    Subset,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
 from oneleader.spec.types import is_number
 
@@ -46,88 +27,90 @@ class CountTranslator:
     """
 
     protocol: Protocol
-    definition: Definition
+    definition: ir.Definition
     everyone: str = "n"
-    groups: dict[str, Expression] = field(default_factory=dict)
+    groups: dict[str, ir.Expression] = field(default_factory=dict)
 
     def condition(self, some: str) -> str:
         """Translate the definition for a set whose size is the term `some`."""
         return self._translate(inline_calls(self.protocol, self.definition.body), some)
 
-    def _translate(self, part: Expression, count: str) -> str:
+    def _translate(self, part: ir.Expression, count: str) -> str:
         match part:
-            case Constant(bool() as truth, _):
+            case ir.Constant(bool() as truth, _):
                 return "true" if truth else "false"
-            case Constant(int() as number, _):
+            case ir.Constant(int() as number, _):
                 return str(number) if number >= 0 else f"(- {-number})"
-            case Size(of_set):
+            case ir.Size(of_set):
                 return self._translate_size(of_set, count)
-            case Subset(left, right) if not self._is_parameter(left) or not self._is_parameter(right):
-                both = SetOperation(SetOperator.INTERSECTION, left, right, left.type)  # type: ignore[arg-type]
+            case ir.Subset(left, right) if not self._is_parameter(left) or not self._is_parameter(right):
+                both = ir.SetOperation(ir.SetOperator.INTERSECTION, left, right, left.type)  # type: ignore[arg-type]
                 return f"(= {self._translate_size(both, count)} {self._translate_size(left, count)})"
-            case Arithmetic(Operator.MINIMUM | Operator.MAXIMUM as operator, left, right):
+            case ir.Arithmetic(ir.Operator.MINIMUM | ir.Operator.MAXIMUM as operator, left, right):
                 left_text, right_text = self._translate(left, count), self._translate(right, count)
-                first, second = (left_text, right_text) if operator is Operator.MINIMUM else (right_text, left_text)
+                first, second = (left_text, right_text) if operator is ir.Operator.MINIMUM else (right_text, left_text)
                 return f"(ite (<= {left_text} {right_text}) {first} {second})"
-            case Arithmetic(operator, left, right):
+            case ir.Arithmetic(operator, left, right):
                 return f"({operator.value} {self._translate(left, count)} {self._translate(right, count)})"
-            case Compare(Comparison.DIFFERENT, left, right) if is_number(left.type):
+            case ir.Compare(ir.Comparison.DIFFERENT, left, right) if is_number(left.type):
                 return f"(not (= {self._translate(left, count)} {self._translate(right, count)}))"
-            case Compare(comparison, left, right) if is_number(left.type):
-                sign = "=" if comparison is Comparison.EQUAL else comparison.value
+            case ir.Compare(comparison, left, right) if is_number(left.type):
+                sign = "=" if comparison is ir.Comparison.EQUAL else comparison.value
                 return f"({sign} {self._translate(left, count)} {self._translate(right, count)})"
-            case Not(operand):
+            case ir.Not(operand):
                 return f"(not {self._translate(operand, count)})"
-            case Logical(connective, left, right):
-                sign = "=>" if connective is Connective.IMPLIES else connective.value
+            case ir.Logical(connective, left, right):
+                sign = "=>" if connective is ir.Connective.IMPLIES else connective.value
                 return f"({sign} {self._translate(left, count)} {self._translate(right, count)})"
-            case Conditional(test, yes, no):
+            case ir.Conditional(test, yes, no):
                 return (
                     f"(ite {self._translate(test, count)} {self._translate(yes, count)} {self._translate(no, count)})"
                 )
             case _:
                 raise self._unsupported_error(part)
 
-    def _translate_size(self, of_set: Expression, count: str) -> str:
+    def _translate_size(self, of_set: ir.Expression, count: str) -> str:
         if of_set.type != self.definition.parameters[0].type:
             raise self._unsupported_error(of_set)  # The size of another process type is unrelated to these counts.
         match of_set:
-            case Everyone():
+            case ir.Everyone():
                 return self.everyone
-            case Local() if self._is_parameter(of_set):
+            case ir.Local() if self._is_parameter(of_set):
                 return count
-            case SetOperation(SetOperator.INTERSECTION, Everyone(), other) | SetOperation(
-                SetOperator.INTERSECTION, other, Everyone()
+            case ir.SetOperation(ir.SetOperator.INTERSECTION, ir.Everyone(), other) | ir.SetOperation(
+                ir.SetOperator.INTERSECTION, other, ir.Everyone()
             ):
                 return self._translate_size(other, count)
             case _ if not self._mentions_parameter(of_set):
                 return f"{self.everyone}.{self._number_group(of_set)}"
-            case SetOperation(SetOperator.INTERSECTION, left, right) if self._is_parameter(left):
+            case ir.SetOperation(ir.SetOperator.INTERSECTION, left, right) if self._is_parameter(left):
                 if not self._mentions_parameter(right):
                     return f"{count}.{self._number_group(right)}"
                 raise self._unsupported_error(of_set)
-            case SetOperation(SetOperator.INTERSECTION, left, right) if self._is_parameter(right):
-                return self._translate_size(SetOperation(SetOperator.INTERSECTION, right, left, of_set.type), count)
-            case SetOperation(SetOperator.DIFFERENCE, left, right) if not (
+            case ir.SetOperation(ir.SetOperator.INTERSECTION, left, right) if self._is_parameter(right):
+                return self._translate_size(
+                    ir.SetOperation(ir.SetOperator.INTERSECTION, right, left, of_set.type), count
+                )
+            case ir.SetOperation(ir.SetOperator.DIFFERENCE, left, right) if not (
                 self._mentions_parameter(left) and self._mentions_parameter(right)
             ):
-                both = SetOperation(SetOperator.INTERSECTION, left, right, of_set.type)
+                both = ir.SetOperation(ir.SetOperator.INTERSECTION, left, right, of_set.type)
                 return f"(- {self._translate_size(left, count)} {self._translate_size(both, count)})"
             case _:
                 raise self._unsupported_error(of_set)
 
-    def _number_group(self, fixed: Expression) -> int:
+    def _number_group(self, fixed: ir.Expression) -> int:
         name = show(_rename_apart(fixed))
         self.groups.setdefault(name, fixed)
         return list(self.groups).index(name) + 1
 
-    def _is_parameter(self, part: Expression) -> bool:
-        return isinstance(part, Local) and part.identity == self.definition.parameters[0].identity
+    def _is_parameter(self, part: ir.Expression) -> bool:
+        return isinstance(part, ir.Local) and part.identity == self.definition.parameters[0].identity
 
-    def _mentions_parameter(self, part: Expression) -> bool:
-        return any(isinstance(node, Local) and self._is_parameter(node) for node in walk_nodes(part))
+    def _mentions_parameter(self, part: ir.Expression) -> bool:
+        return any(isinstance(node, ir.Local) and self._is_parameter(node) for node in walk_nodes(part))
 
-    def _unsupported_error(self, part: Expression) -> UnprovableError:
+    def _unsupported_error(self, part: ir.Expression) -> UnprovableError:
         return UnprovableError(
             f"a quorum that does not depend only on member counts: `{show(part)}`", self.definition.span
         )
@@ -138,7 +121,7 @@ class CountTranslator:
 
 def inline_calls(protocol: Protocol, part: Any) -> Any:
     """Replace the calls of global definitions in an expression with their bodies."""
-    if isinstance(part, Apply) and part.process is None:
+    if isinstance(part, ir.Apply) and part.process is None:
         used = protocol.definition(part.definition)
         given = {
             parameter.identity: inline_calls(protocol, value)
@@ -156,21 +139,21 @@ def _rename_apart(part: Any) -> Any:
     """
     names: dict[int, str] = {}
     for node in walk_nodes(part):
-        if isinstance(node, Local) and node.identity not in names:
+        if isinstance(node, ir.Local) and node.identity not in names:
             name = node.name
             while name in names.values():
                 name += "'"
             names[node.identity] = name
 
     def rename(inner: Any) -> Any:
-        if isinstance(inner, Local):
+        if isinstance(inner, ir.Local):
             return replace(inner, name=names[inner.identity])
         return with_parts(inner, rename)
 
     return rename(part)
 
 
-def _substitute_locals(part: Any, given: dict[int, Expression]) -> Any:
-    if isinstance(part, Local):
+def _substitute_locals(part: Any, given: dict[int, ir.Expression]) -> Any:
+    if isinstance(part, ir.Local):
         return given.get(part.identity, part)
     return with_parts(part, lambda node: _substitute_locals(node, given))

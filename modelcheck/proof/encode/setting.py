@@ -12,24 +12,8 @@ from functools import cached_property, lru_cache
 from itertools import count
 from typing import TYPE_CHECKING, assert_never
 
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    INTEGER,
-    NUMBER,
-    POSITION,
-    TRUE,
-    Term,
-    apply,
-    conjunction,
-    constant,
-    disjunction,
-    equal,
-    exists,
-    for_all,
-    number,
-    variable,
-)
+from oneleader.modelcheck.proof.encode import logic
+from oneleader.modelcheck.proof.encode.logic import number
 from oneleader.modelcheck.semantics.initial_states import pick_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import may_be_down, may_be_split
@@ -75,15 +59,15 @@ class Symbol:
     result: str
 
 
-View = Callable[[str, tuple[Term, ...]], Term]
+View = Callable[[str, tuple[logic.Term, ...]], logic.Term]
 """A symbolic state, which maps a symbol and its arguments to a term."""
 
 _variable_counter = count()
 
 
-def fresh_variable(name: str, sort: str) -> Term:
+def fresh_variable(name: str, sort: str) -> logic.Term:
     """Return a variable with a unique name."""
-    return variable(f"{name}!{next(_variable_counter)}", sort)
+    return logic.variable(f"{name}!{next(_variable_counter)}", sort)
 
 
 def spent_symbol(fault: Fault) -> str:
@@ -117,37 +101,37 @@ def sort_of(of: Type) -> str:
     """Return the sort of a scalar type."""
     match of:
         case BoolType():
-            return BOOL
+            return logic.BOOL
         case EnumType():
             return enum_sort(of)
         case ProcessType(kind):
             return process_sort(kind)
         case NatType() | IntType() | NumberType():
-            return NUMBER
+            return logic.NUMBER
         case OptionType() | SetType() | MapType():
             raise TypeError(f"{of} is no scalar")
         case _:
             assert_never(of)
 
 
-def literal(value: Value, of: Type) -> Term:
+def literal(value: Value, of: Type) -> logic.Term:
     """Return the term for a scalar value."""
     match of:
         case BoolType():
-            return TRUE if value else FALSE
+            return logic.TRUE if value else logic.FALSE
         case EnumType():
-            return constant(f"value/{value}", enum_sort(of))
+            return logic.constant(f"value/{value}", enum_sort(of))
         case NatType() | IntType() | NumberType() | ProcessType() | OptionType() | SetType() | MapType():
             return number(value)
         case _:
             assert_never(of)
 
 
-def default_term(of: Type) -> Term:
+def default_term(of: Type) -> logic.Term:
     """Return the payload of an empty option."""
     match of:
         case BoolType():
-            return FALSE
+            return logic.FALSE
         case EnumType(values):
             return literal(values[0], of)
         case NatType() | IntType() | NumberType() | ProcessType() | OptionType() | SetType() | MapType():
@@ -210,16 +194,16 @@ class Setting:
         return dict(zip(self.kinds, self.sizes, strict=True))
 
     @cached_property
-    def processes(self) -> dict[str, tuple[Term, ...]]:
+    def processes(self) -> dict[str, tuple[logic.Term, ...]]:
         """The process constants of each type that has a fixed size."""
         return {
-            kind: tuple(constant(f"{kind}.{index + 1}", process_sort(kind)) for index in range(size))
+            kind: tuple(logic.constant(f"{kind}.{index + 1}", process_sort(kind)) for index in range(size))
             for kind, size in self.size.items()
             if size is not None
         }
 
     @cached_property
-    def enumerations(self) -> dict[str, tuple[Term, ...]]:
+    def enumerations(self) -> dict[str, tuple[logic.Term, ...]]:
         """The values of each enum type, by sort."""
         enum_types = _list_enum_types(self.protocol)
         return {enum_sort(of): tuple(literal(value, of) for value in of.values) for of in enum_types}
@@ -332,23 +316,23 @@ class Setting:
                 for cell in self.cells(f"{kind.name}.{declared.name}", declared.type):
                     yield Symbol(cell.name, (sort, *cell.arguments), cell.result)
             for timer in kind.timers:
-                yield Symbol(f"{kind.name}/armed/{timer.name}", (sort,), BOOL)
+                yield Symbol(f"{kind.name}/armed/{timer.name}", (sort,), logic.BOOL)
             if self.crashes:
-                yield Symbol(f"{kind.name}/up", (sort,), BOOL)
+                yield Symbol(f"{kind.name}/up", (sort,), logic.BOOL)
             if self.splits:
-                yield Symbol(cut_symbol(kind.name), (sort,), BOOL)
+                yield Symbol(cut_symbol(kind.name), (sort,), logic.BOOL)
         for message in self.protocol.messages:
             ends = (process_sort(message.sender), process_sort(message.receiver))
-            position = (POSITION,) if self.has_positions else ()
+            position = (logic.POSITION,) if self.has_positions else ()
             columns = tuple(sort for _, of in message.parameters for sort in self.columns(of))
-            yield Symbol(f"sent/{message.name}", (*ends, *position, *columns), BOOL)
+            yield Symbol(f"sent/{message.name}", (*ends, *position, *columns), logic.BOOL)
         if self.has_positions:
             for sender, receiver in self.links:
-                yield Symbol(f"end/{sender}/{receiver}", (process_sort(sender), process_sort(receiver)), POSITION)
+                yield Symbol(f"end/{sender}/{receiver}", (process_sort(sender), process_sort(receiver)), logic.POSITION)
         for fault in self.counted:
-            yield Symbol(spent_symbol(fault), (), NUMBER)
+            yield Symbol(spent_symbol(fault), (), logic.NUMBER)
         if self.protocol.leader is not None:
-            yield Symbol("led", (process_sort(self.protocol.leader.kind), NUMBER), BOOL)
+            yield Symbol("led", (process_sort(self.protocol.leader.kind), logic.NUMBER), logic.BOOL)
 
     @cached_property
     def links(self) -> tuple[tuple[str, str], ...]:
@@ -362,9 +346,9 @@ class Setting:
                 for cell in self.cells(name, value):
                     yield Symbol(cell.name, (process_sort(key.kind), *cell.arguments), cell.result)
             case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
-                yield Symbol(name, (process_sort(kind),), BOOL)
+                yield Symbol(name, (process_sort(kind),), logic.BOOL)
             case OptionType(inner):
-                yield Symbol(f"{name}.given", (), BOOL)
+                yield Symbol(f"{name}.given", (), logic.BOOL)
                 yield Symbol(name, (), self.sort(inner))
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
                 yield Symbol(name, (), self.sort(of))
@@ -373,11 +357,11 @@ class Setting:
 
     def sort(self, of: Type) -> str:
         """Return the sort of a scalar that is stored in a variable."""
-        return INTEGER if self.any_number and isinstance(of, IntType) and of.low < 0 else sort_of(of)
+        return logic.INTEGER if self.any_number and isinstance(of, IntType) and of.low < 0 else sort_of(of)
 
     def sort_carried(self, of: Type) -> str:
         """Return the sort of a scalar in a message or an input."""
-        if self.sort(of) == INTEGER:
+        if self.sort(of) == logic.INTEGER:
             raise UnprovableError(f"negative values of `{of}` in messages or inputs, for any number of processes")
         return sort_of(of)
 
@@ -387,11 +371,11 @@ class Setting:
             case SetType(ProcessType(kind)) if self.size[kind] is None:
                 return (set_sort(kind),)
             case OptionType(ProcessType(kind)) if self.size[kind] is None:
-                return BOOL, process_sort(kind)
+                return logic.BOOL, process_sort(kind)
             case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
-                return (BOOL,) * len(self.processes[kind])
+                return (logic.BOOL,) * len(self.processes[kind])
             case OptionType(inner):
-                return BOOL, self.sort_carried(inner)
+                return logic.BOOL, self.sort_carried(inner)
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
                 return (self.sort_carried(of),)
             case _:
@@ -399,35 +383,37 @@ class Setting:
 
     # Quantifiers over processes
 
-    def every(self, kind: str, body: Callable[[Term], Term], name: str = "p") -> Term:
+    def every(self, kind: str, body: Callable[[logic.Term], logic.Term], name: str = "p") -> logic.Term:
         if kind in self.processes and not self.quantified:
-            return conjunction(body(process) for process in self.processes[kind])
+            return logic.conjunction(body(process) for process in self.processes[kind])
         bound = fresh_variable(name, process_sort(kind))
-        return for_all((bound,), body(bound))
+        return logic.for_all((bound,), body(bound))
 
-    def each(self, kind: str, body: Callable[[Term], Term]) -> Term:
+    def each(self, kind: str, body: Callable[[logic.Term], logic.Term]) -> logic.Term:
         """Quantify universally over the members of sets.
 
         Unlike `every`, this always expands at a fixed size if messages carry sets or optional processes. Solvers find
         no instances for a variable that occurs only next to membership bits.
         """
         if kind in self.processes and (self.carries_sets or self.carries_optional_processes):
-            return conjunction(body(process) for process in self.processes[kind])
+            return logic.conjunction(body(process) for process in self.processes[kind])
         return self.every(kind, body)
 
-    def some(self, kind: str, body: Callable[[Term], Term], name: str = "p") -> Term:
+    def some(self, kind: str, body: Callable[[logic.Term], logic.Term], name: str = "p") -> logic.Term:
         if kind in self.processes and not self.quantified:
-            return disjunction(body(process) for process in self.processes[kind])
+            return logic.disjunction(body(process) for process in self.processes[kind])
         bound = fresh_variable(name, process_sort(kind))
-        return exists((bound,), body(bound))
+        return logic.exists((bound,), body(bound))
 
-    def precedes(self, kind: str, left: Term, right: Term) -> Term:
+    def precedes(self, kind: str, left: logic.Term, right: logic.Term) -> logic.Term:
         """Return the formula `left <= right` for processes of an ordered type."""
         if kind not in self.processes:
-            return equal(left, right) if left is right else apply(f"order/{kind}", BOOL, left, right)
+            return logic.equal(left, right) if left is right else logic.apply(f"order/{kind}", logic.BOOL, left, right)
         everyone = self.processes[kind]
-        return disjunction(
-            conjunction((equal(left, process), disjunction(equal(right, other) for other in everyone[index:])))
+        return logic.disjunction(
+            logic.conjunction(
+                (logic.equal(left, process), logic.disjunction(logic.equal(right, other) for other in everyone[index:]))
+            )
             for index, process in enumerate(everyone)
         )
 
@@ -446,7 +432,7 @@ def base_view(setting: Setting) -> View:
     """Return an arbitrary state, in which every symbol is uninterpreted."""
     symbols = setting.symbols
 
-    def view(symbol: str, arguments: tuple[Term, ...]) -> Term:
-        return apply(symbol, symbols[symbol].result, *arguments)
+    def view(symbol: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
+        return logic.apply(symbol, symbols[symbol].result, *arguments)
 
     return view

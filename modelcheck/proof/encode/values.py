@@ -6,27 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import assert_never
 
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    INTEGER,
-    NUMERIC,
-    TRUE,
-    Term,
-    apply,
-    at_most,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    exists,
-    for_all,
-    implication,
-    make_comprehension,
-    negation,
-    number,
-    substitute,
-)
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -59,15 +39,15 @@ class Members:
     """A set of processes, or an optional process, which is a set with at most one member."""
 
     kind: str
-    has: Callable[[Term], Term]
+    has: Callable[[logic.Term], logic.Term]
 
 
 @immutable
 class Maybe:
     """An optional scalar that is not a process. `value` is meaningless unless `given` holds."""
 
-    given: Term
-    value: Term
+    given: logic.Term
+    value: logic.Term
 
 
 @immutable
@@ -75,15 +55,15 @@ class Entries:
     """A map whose keys are the processes of the type `key`."""
 
     key: str
-    at: Callable[[Term], Symbolic]
+    at: Callable[[logic.Term], Symbolic]
 
 
-Symbolic = Term | Members | Maybe | Entries
+Symbolic = logic.Term | Members | Maybe | Entries
 """A symbolic value. A scalar is a plain term."""
 
 
-def as_term(value: Symbolic) -> Term:
-    assert isinstance(value, Term), "a scalar is expected"
+def as_term(value: Symbolic) -> logic.Term:
+    assert isinstance(value, logic.Term), "a scalar is expected"
     return value
 
 
@@ -92,16 +72,16 @@ def as_members(value: Symbolic) -> Members:
     if isinstance(value, Members):
         return value
     process = as_term(value)
-    return Members(process.sort.removeprefix("process/"), lambda other: equal(other, process))
+    return Members(process.sort.removeprefix("process/"), lambda other: logic.equal(other, process))
 
 
 def empty_members(kind: str) -> Members:
-    return Members(kind, lambda _: FALSE)
+    return Members(kind, lambda _: logic.FALSE)
 
 
 def make_founders_set(kind: str) -> Members:
     """Return the initial members: an arbitrary set on which all processes agree."""
-    return Members(kind, lambda process: apply(founders_name(kind), BOOL, process))
+    return Members(kind, lambda process: logic.apply(founders_name(kind), logic.BOOL, process))
 
 
 def founders_name(kind: str) -> str:
@@ -113,7 +93,9 @@ def from_constant(value: Value, of: Type) -> Symbolic:
         case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
             return empty_members(kind)
         case OptionType(inner):
-            return Maybe(FALSE, default_term(inner)) if value is None else Maybe(TRUE, literal(value, inner))
+            return (
+                Maybe(logic.FALSE, default_term(inner)) if value is None else Maybe(logic.TRUE, literal(value, inner))
+            )
         case MapType(key, inner):
             return Entries(key.kind, lambda _: from_constant(value, inner))
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
@@ -124,32 +106,32 @@ def from_constant(value: Value, of: Type) -> Symbolic:
 
 def coerce_to_type(value: Symbolic, of: Type) -> Symbolic:
     """Wrap a scalar as an option if the type `of` is optional. Other values are unchanged."""
-    if isinstance(of, OptionType) and isinstance(value, Term):
-        return as_members(value) if isinstance(of.of, ProcessType) else Maybe(TRUE, value)
+    if isinstance(of, OptionType) and isinstance(value, logic.Term):
+        return as_members(value) if isinstance(of.of, ProcessType) else Maybe(logic.TRUE, value)
     return value
 
 
-def as_sort(value: Term, sort: str) -> Term:
+def as_sort(value: logic.Term, sort: str) -> logic.Term:
     """Convert a number to another numeric sort.
 
     Raises UnprovableError unless it is a literal or a choice between literals, because integer counters are not
     elements of the total order of the other numbers.
     """
-    if value.sort == sort or value.sort not in NUMERIC or sort not in NUMERIC:
+    if value.sort == sort or value.sort not in logic.NUMERIC or sort not in logic.NUMERIC:
         return value
     match value.operator:
         case "number":
-            return number(value.value, sort)
+            return logic.number(value.value, sort)
         case "ite":
             condition, yes, no = value.arguments
-            return choice(condition, as_sort(yes, sort), as_sort(no, sort))
+            return logic.choice(condition, as_sort(yes, sort), as_sort(no, sort))
         case _:
             raise UnprovableError(
                 "mixing a signed number, such as a timer's count, with a `nat`, for any number of processes"
             )
 
 
-def unify_sorts(left: Term, right: Term) -> tuple[Term, Term]:
+def unify_sorts(left: logic.Term, right: logic.Term) -> tuple[logic.Term, logic.Term]:
     """Convert two numbers to a common sort. Raises UnprovableError."""
     if left.sort == right.sort:
         return left, right
@@ -170,13 +152,13 @@ def convert_for_storage(setting: Setting, value: Symbolic, of: Type) -> Symbolic
             return Maybe(given, as_sort(payload, setting.sort(inner)))
         case (SetType() | OptionType() | MapType(), _) | (_, Members()):
             return value
-        case _, Term():
+        case _, logic.Term():
             return as_sort(value, setting.sort(of))
         case _:
             return value
 
 
-def read_variable(setting: Setting, view: View, name: str, of: Type, arguments: tuple[Term, ...]) -> Symbolic:
+def read_variable(setting: Setting, view: View, name: str, of: Type, arguments: tuple[logic.Term, ...]) -> Symbolic:
     """Read a variable's value from its symbols in the state `view`."""
     match of:
         case MapType(of_key, inner):
@@ -191,7 +173,7 @@ def read_variable(setting: Setting, view: View, name: str, of: Type, arguments: 
             assert_never(of)
 
 
-def extract_cell(value: Symbolic, of: Type, name: str, symbol: str, beyond: tuple[Term, ...]) -> Term:
+def extract_cell(value: Symbolic, of: Type, name: str, symbol: str, beyond: tuple[logic.Term, ...]) -> logic.Term:
     """Return the part of `value` that `symbol` stores, at the arguments `beyond` that follow the owning process."""
     match value:
         case Entries(_, at):
@@ -201,13 +183,13 @@ def extract_cell(value: Symbolic, of: Type, name: str, symbol: str, beyond: tupl
             return has(beyond[0])
         case Maybe(given, payload):
             return given if symbol == f"{name}.given" else payload
-        case Term():
+        case logic.Term():
             return value
         case _:
             assert_never(value)
 
 
-def encode_columns(setting: Setting, value: Symbolic, of: Type) -> tuple[Term, ...]:
+def encode_columns(setting: Setting, value: Symbolic, of: Type) -> tuple[logic.Term, ...]:
     """Flatten a value into the arguments of a message relation.
 
     The form is canonical: an empty option has the default payload. Compare an argument with a returned column by
@@ -218,53 +200,55 @@ def encode_columns(setting: Setting, value: Symbolic, of: Type) -> tuple[Term, .
             process = fresh_variable("p", process_sort(kind))
             inside = has(process)
             if not isinstance(of, OptionType):
-                return (make_comprehension(set_sort(kind), process, inside),)
-            return setting.some(kind, has), make_comprehension(process_sort(kind), process, inside)
+                return (logic.make_comprehension(set_sort(kind), process, inside),)
+            return setting.some(kind, has), logic.make_comprehension(process_sort(kind), process, inside)
         case Members(kind, has):
             return tuple(has(process) for process in setting.processes[kind])
         case Maybe(given, payload):
             assert isinstance(of, OptionType)
-            return given, as_sort(choice(given, payload, default_term(of.of)), setting.sort_carried(of.of))
-        case Term() | Entries():
+            return given, as_sort(logic.choice(given, payload, default_term(of.of)), setting.sort_carried(of.of))
+        case logic.Term() | Entries():
             return (as_sort(as_term(value), setting.sort_carried(of)),)
         case _:
             assert_never(value)
 
 
-def encode_column_equality(argument: Term, carried: Term) -> Term:
+def encode_column_equality(argument: logic.Term, carried: logic.Term) -> logic.Term:
     """Return the formula that an argument of a message relation equals the column `carried`."""
     if carried.operator != "described":
-        return equal(argument, carried)
+        return logic.equal(argument, carried)
     process, inside = carried.arguments
     if argument.sort == process.sort:
-        nobody = conjunction((negation(exists((process,), inside)), equal(argument, none_placeholder(argument.sort))))
-        return disjunction((substitute(inside, {process: argument}), nobody))
-    return for_all((process,), equal(in_set(process, argument), inside))
+        nobody = logic.conjunction(
+            (logic.negation(logic.exists((process,), inside)), logic.equal(argument, none_placeholder(argument.sort)))
+        )
+        return logic.disjunction((logic.substitute(inside, {process: argument}), nobody))
+    return logic.for_all((process,), logic.equal(in_set(process, argument), inside))
 
 
-def none_placeholder(sort: str) -> Term:
+def none_placeholder(sort: str) -> logic.Term:
     """Return the placeholder process of a message argument that is `none`."""
-    return apply(f"none/{sort.removeprefix('process/')}", sort)
+    return logic.apply(f"none/{sort.removeprefix('process/')}", sort)
 
 
-def in_set(process: Term, of: Term) -> Term:
+def in_set(process: logic.Term, of: logic.Term) -> logic.Term:
     """Return the formula that `process` is in the set `of`, which a message carries."""
-    return apply(f"in/{process.sort.removeprefix('process/')}", BOOL, process, of)
+    return logic.apply(f"in/{process.sort.removeprefix('process/')}", logic.BOOL, process, of)
 
 
-def from_columns(setting: Setting, given: tuple[Term, ...], of: Type) -> Symbolic:
+def from_columns(setting: Setting, given: tuple[logic.Term, ...], of: Type) -> Symbolic:
     match of:
         case SetType(ProcessType(kind)) if kind not in setting.processes:
             return Members(kind, lambda process: in_set(process, given[0]))
         case OptionType(ProcessType(kind)) if kind not in setting.processes:
-            return Members(kind, lambda process: conjunction((given[0], equal(process, given[1]))))
+            return Members(kind, lambda process: logic.conjunction((given[0], logic.equal(process, given[1]))))
         case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
             bits = dict(zip(setting.processes[kind], given, strict=True))
 
-            def has(process: Term) -> Term:
-                membership = FALSE
+            def has(process: logic.Term) -> logic.Term:
+                membership = logic.FALSE
                 for candidate, is_member in bits.items():
-                    membership = choice(equal(process, candidate), is_member, membership)
+                    membership = logic.choice(logic.equal(process, candidate), is_member, membership)
                 return membership
 
             return Members(kind, has)
@@ -276,56 +260,62 @@ def from_columns(setting: Setting, given: tuple[Term, ...], of: Type) -> Symboli
             assert_never(of)
 
 
-def merge_values(condition: Term, yes: Symbolic, no: Symbolic) -> Symbolic:
+def merge_values(condition: logic.Term, yes: Symbolic, no: Symbolic) -> Symbolic:
     """Return the value that is `yes` if `condition` holds, and `no` otherwise."""
     match yes, no:
         case Members(kind, has), Members(_, other):
-            return Members(kind, lambda process: choice(condition, has(process), other(process)))
+            return Members(kind, lambda process: logic.choice(condition, has(process), other(process)))
         case Maybe(given, value), Maybe(other_given, other_value):
-            return Maybe(choice(condition, given, other_given), choice(condition, *unify_sorts(value, other_value)))
+            return Maybe(
+                logic.choice(condition, given, other_given), logic.choice(condition, *unify_sorts(value, other_value))
+            )
         case Entries(of_key, at), Entries(_, other_at):
             return Entries(of_key, lambda key: merge_values(condition, at(key), other_at(key)))
         case _:
-            return choice(condition, *unify_sorts(as_term(yes), as_term(no)))
+            return logic.choice(condition, *unify_sorts(as_term(yes), as_term(no)))
 
 
-def encode_equal_values(setting: Setting, left: Symbolic, right: Symbolic) -> Term:
+def encode_equal_values(setting: Setting, left: Symbolic, right: Symbolic) -> logic.Term:
     """Return the formula that two values are equal."""
     match left, right:
         case Maybe(given, value), Maybe(other_given, other):
-            return conjunction((equal(given, other_given), implication(given, equal(*unify_sorts(value, other)))))
-        case (Maybe(given, value), Term() as other) | (Term() as other, Maybe(given, value)):
-            return conjunction((given, equal(*unify_sorts(value, other))))
-        case (Members(_, has), Term() as other) | (Term() as other, Members(_, has)):
+            return logic.conjunction(
+                (logic.equal(given, other_given), logic.implication(given, logic.equal(*unify_sorts(value, other))))
+            )
+        case (Maybe(given, value), logic.Term() as other) | (logic.Term() as other, Maybe(given, value)):
+            return logic.conjunction((given, logic.equal(*unify_sorts(value, other))))
+        case (Members(_, has), logic.Term() as other) | (logic.Term() as other, Members(_, has)):
             return has(other)  # An optional process has at most one member.
         case Members(kind, has), Members(_, other_has):
-            return setting.each(kind, lambda process: equal(has(process), other_has(process)))
+            return setting.each(kind, lambda process: logic.equal(has(process), other_has(process)))
         case Entries(key, at), Entries(_, other_at):
             return setting.every(key, lambda process: encode_equal_values(setting, at(process), other_at(process)))
         case _:
-            return equal(*unify_sorts(as_term(left), as_term(right)))
+            return logic.equal(*unify_sorts(as_term(left), as_term(right)))
 
 
-def encode_in_range(setting: Setting, value: Symbolic, of: Type) -> Term:
+def encode_in_range(setting: Setting, value: Symbolic, of: Type) -> logic.Term:
     """Return the formula that the numbers in `value` are within the range of the type `of`."""
     match of, value:
-        case NatType(), Term():
+        case NatType(), logic.Term():
             return _encode_at_least(setting, 0, value)
-        case IntType(low, high), Term():
-            return conjunction((_encode_at_least(setting, low, value), at_most(value, number(high, value.sort))))
+        case IntType(low, high), logic.Term():
+            return logic.conjunction(
+                (_encode_at_least(setting, low, value), logic.at_most(value, logic.number(high, value.sort)))
+            )
         case OptionType(inner), Maybe(given, payload):
-            return implication(given, encode_in_range(setting, payload, inner))
+            return logic.implication(given, encode_in_range(setting, payload, inner))
         case MapType(key, inner), Entries(_, at):
             return setting.every(key.kind, lambda process: encode_in_range(setting, at(process), inner))
         case _:
-            return TRUE
+            return logic.TRUE
 
 
-def _encode_at_least(setting: Setting, low: int, value: Term) -> Term:
+def _encode_at_least(setting: Setting, low: int, value: logic.Term) -> logic.Term:
     """Encode `low <= value`. This is trivial for 0 in the total order, but not for integers or literals."""
-    if setting.any_number and low == 0 and value.sort != INTEGER and value.operator != "number":
-        return TRUE
-    return at_most(number(low, value.sort), value)
+    if setting.any_number and low == 0 and value.sort != logic.INTEGER and value.operator != "number":
+        return logic.TRUE
+    return logic.at_most(logic.number(low, value.sort), value)
 
 
 def has_range(of: Type) -> bool:
@@ -339,13 +329,15 @@ def has_range(of: Type) -> bool:
             assert_never(of)
 
 
-def at_most_one(setting: Setting, value: Members) -> Term:
+def at_most_one(setting: Setting, value: Members) -> logic.Term:
     """Return the formula that a set has at most one member."""
     every = setting.each if setting.carries_optional_processes else setting.every
     return every(
         value.kind,
         lambda first: every(
             value.kind,
-            lambda second: implication(conjunction((value.has(first), value.has(second))), equal(first, second)),
+            lambda second: logic.implication(
+                logic.conjunction((value.has(first), value.has(second))), logic.equal(first, second)
+            ),
         ),
     )

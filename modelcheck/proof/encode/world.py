@@ -5,22 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import assert_never
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.flags import encode_flag_changes, encode_flags_match
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    TRUE,
-    Term,
-    apply,
-    arithmetic,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    less,
-    negation,
-    number,
-)
 from oneleader.modelcheck.proof.encode.outcomes import build_outcome, run_start_handler
 from oneleader.modelcheck.proof.encode.setting import cut_symbol, process_sort, spent_symbol
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState, Outcome, Unit, actor_term, make_unit
@@ -59,13 +45,15 @@ def encode_environment_steps(before: IntermediateState) -> Iterator[Unit]:
         yield _encode_process_step(before, setting.kinds[pause.kind], RESUMPTION)
 
 
-def _encode_fault_budget(before: IntermediateState, fault: Fault | None) -> tuple[Term, Changes]:
+def _encode_fault_budget(before: IntermediateState, fault: Fault | None) -> tuple[logic.Term, Changes]:
     """Return the condition that a fault may occur again, and the change that counts it."""
     if fault is None or fault.up_to is None:
-        return TRUE, {}
+        return logic.TRUE, {}
     symbol = spent_symbol(fault)
     spent = before.view(symbol, ())
-    return less(spent, number(fault.up_to)), {symbol: lambda _: arithmetic("+", spent, number(1))}
+    return logic.less(spent, logic.number(fault.up_to)), {
+        symbol: lambda _: logic.arithmetic("+", spent, logic.number(1))
+    }
 
 
 def _encode_process_step(
@@ -87,7 +75,7 @@ def _encode_process_step(
     return make_unit(before, f"a {kind.name} {step.words}", StepKind(step.name), kind.name, (me,), enabled, effects)
 
 
-def encode_state_loss(before: IntermediateState, kind: ProcessKind, me: Term, what: StateLoss) -> Changes:
+def encode_state_loss(before: IntermediateState, kind: ProcessKind, me: logic.Term, what: StateLoss) -> Changes:
     """Return the changes that reset the variables that a process loses, and disarm its timers."""
     changes, setting = Changes(), before.setting
     if what is StateLoss.NOTHING:
@@ -99,13 +87,15 @@ def encode_state_loss(before: IntermediateState, kind: ProcessKind, me: Term, wh
         value = convert_for_storage(setting, from_constant(declared.initial, of), of)
         for part in setting.cells(name, of):
             changes[part.name] = (
-                lambda a, s=part.name, v=value, of=of, n=name: choice(  # type: ignore[misc]
-                    equal(a[0], me), extract_cell(v, of, n, s, a[1:]), before.view(s, a)
+                lambda a, s=part.name, v=value, of=of, n=name: logic.choice(  # type: ignore[misc]
+                    logic.equal(a[0], me), extract_cell(v, of, n, s, a[1:]), before.view(s, a)
                 )
             )
     for timer in kind.timers:
         symbol = f"{kind.name}/armed/{timer.name}"
-        changes[symbol] = lambda a, s=symbol: conjunction((before.view(s, a), negation(equal(a[0], me))))  # type: ignore[misc]
+        changes[symbol] = lambda a, s=symbol: logic.conjunction(
+            (before.view(s, a), logic.negation(logic.equal(a[0], me)))
+        )  # type: ignore[misc]
     return changes
 
 
@@ -124,36 +114,36 @@ def _encode_partition(before: IntermediateState, step: NetworkStep, fault: Fault
     some_cut_off, some_connected, some_moved, some_stayed = [], [], [], []
     for kind in kinds:
         symbol, cut_off = f"chosen/{cut_symbol(kind.name)}", cut_symbol(kind.name)
-        functions.append((symbol, (process_sort(kind.name),), BOOL))
+        functions.append((symbol, (process_sort(kind.name),), logic.BOOL))
 
-        def chosen(p: Term, symbol: str = symbol) -> Term:
-            return apply(symbol, BOOL, p)
+        def chosen(p: logic.Term, symbol: str = symbol) -> logic.Term:
+            return logic.apply(symbol, logic.BOOL, p)
 
-        def same(p: Term, symbol: str = symbol, cut_off: str = cut_off) -> Term:
-            return equal(apply(symbol, BOOL, p), before.view(cut_off, (p,)))
+        def same(p: logic.Term, symbol: str = symbol, cut_off: str = cut_off) -> logic.Term:
+            return logic.equal(logic.apply(symbol, logic.BOOL, p), before.view(cut_off, (p,)))
 
-        changes[cut_off] = lambda a, s=symbol: apply(s, BOOL, a[0])  # type: ignore[misc]
+        changes[cut_off] = lambda a, s=symbol: logic.apply(s, logic.BOOL, a[0])  # type: ignore[misc]
         some_cut_off.append(setting.some(kind.name, chosen))
-        some_connected.append(setting.some(kind.name, lambda p, c=chosen: negation(c(p))))  # type: ignore[misc]
+        some_connected.append(setting.some(kind.name, lambda p, c=chosen: logic.negation(c(p))))  # type: ignore[misc]
         some_stayed.append(setting.some(kind.name, same))
-        some_moved.append(setting.some(kind.name, lambda p, s=same: negation(s(p))))  # type: ignore[misc]
+        some_moved.append(setting.some(kind.name, lambda p, s=same: logic.negation(s(p))))  # type: ignore[misc]
     first = setting.processes.get(kinds[0].name, ())
     if first:
-        is_canonical = negation(apply(f"chosen/{cut_symbol(kinds[0].name)}", BOOL, first[0]))
+        is_canonical = logic.negation(logic.apply(f"chosen/{cut_symbol(kinds[0].name)}", logic.BOOL, first[0]))
     else:
-        is_canonical = conjunction((disjunction(some_connected), disjunction(some_stayed)))
-    enabled = (has_budget, disjunction(some_cut_off), disjunction(some_moved), is_canonical)
+        is_canonical = logic.conjunction((logic.disjunction(some_connected), logic.disjunction(some_stayed)))
+    enabled = (has_budget, logic.disjunction(some_cut_off), logic.disjunction(some_moved), is_canonical)
     effects = Outcome(None, {**changes, **budget_changes})
     return make_unit(before, step.words, StepKind(step.name), kinds[0].name, (), enabled, effects, tuple(functions))
 
 
 def _encode_heal(before: IntermediateState) -> Unit:
     kinds = before.setting.protocol.kinds
-    is_partitioned = disjunction(
+    is_partitioned = logic.disjunction(
         before.setting.some(kind.name, lambda p, name=kind.name: before.view(cut_symbol(name), (p,)))  # type: ignore[misc]
         for kind in kinds
     )
-    healed: Changes = {cut_symbol(kind.name): lambda _: FALSE for kind in kinds}
+    healed: Changes = {cut_symbol(kind.name): lambda _: logic.FALSE for kind in kinds}
     return make_unit(
         before, HEALING.words, StepKind(HEALING.name), kinds[0].name, (), (is_partitioned,), Outcome(None, healed)
     )

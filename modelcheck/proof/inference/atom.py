@@ -14,25 +14,10 @@ from typing import Any
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.fields import with_parts
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Expression,
-    Local,
-    Logical,
-    Self,
-)
-from oneleader.spec.types import (
-    BOOL,
-    IntType,
-    ProcessType,
-    Type,
-    Value,
-)
 
 MAX_NARROW_RANGE = 4
 
@@ -45,24 +30,24 @@ class Sample:
     each link (`ahead`), the past leaders (`led`) and the current leaders (`leading`).
     """
 
-    values: dict[str, tuple[tuple[Value, ...], ...]]
-    sent: dict[str, frozenset[tuple[Value, ...]]]
-    ahead: dict[tuple[str, str], frozenset[tuple[Value, ...]]]
-    twice: dict[str, frozenset[tuple[Value, ...]]]
+    values: dict[str, tuple[tuple[types.Value, ...], ...]]
+    sent: dict[str, frozenset[tuple[types.Value, ...]]]
+    ahead: dict[tuple[str, str], frozenset[tuple[types.Value, ...]]]
+    twice: dict[str, frozenset[tuple[types.Value, ...]]]
     """By message name, the links that hold two such messages, and each (link, argument index, value) that two share."""
     led: frozenset[tuple[int, int]]
     leading: tuple[bool, ...]
     numbers: tuple[int, ...]
     scope: Scope = field(compare=False)
     """The full state, for evaluating the spec's definitions."""
-    seen: dict[tuple[object, ...], set[tuple[Value, ...]]] = field(default_factory=dict, compare=False)
+    seen: dict[tuple[object, ...], set[tuple[types.Value, ...]]] = field(default_factory=dict, compare=False)
     """A cache of the in-flight messages, projected onto some of their fields."""
 
 
-Test = Callable[[Sample, tuple[Value, ...]], bool]
+Test = Callable[[Sample, tuple[types.Value, ...]], bool]
 
 
-Filling = Local | Constant | None
+Filling = ir.Local | ir.Constant | None
 """The pattern for a message argument: a variable, a constant, or None as a wildcard."""
 
 
@@ -75,8 +60,8 @@ class MessagePattern:
     """
 
     message: str
-    sender: Local | None
-    receiver: Local | None
+    sender: ir.Local | None
+    receiver: ir.Local | None
     pattern: tuple[Filling, ...]
     later: tuple[str, tuple[Filling, ...]] | None = None
     is_beside: bool = False
@@ -95,21 +80,21 @@ class Atom:
         carried: For an atom about a message, the pattern that is equivalent to `expression`.
     """
 
-    expression: Expression
-    variables: tuple[Local, ...]
+    expression: ir.Expression
+    variables: tuple[ir.Local, ...]
     test: Test
     binds: bool = False
     carried: MessagePattern | None = None
 
     @cached_property
-    def mentioned(self) -> tuple[Local, ...]:
+    def mentioned(self) -> tuple[ir.Local, ...]:
         """Its distinct free variables, in the order of their occurrence."""
         return tuple(dict.fromkeys(part for part in walk_nodes(self.expression) if part in self.variables))
 
     @cached_property
     def key(self) -> str:
         """A key that is equal for atoms that differ only in the names of the `mentioned` variables."""
-        names = {local: Local(-1 - at, "_", local.type) for at, local in enumerate(self.mentioned)}
+        names = {local: ir.Local(-1 - at, "_", local.type) for at, local in enumerate(self.mentioned)}
         return repr(substitute_locals(self.expression, names))
 
 
@@ -122,13 +107,13 @@ def make_sample(model: Model, state: State) -> Sample:
         kind.name: tuple(process.values for process in processes)
         for kind, processes in zip(model.protocol.kinds, state.processes, strict=True)
     }
-    sent: dict[str, set[tuple[Value, ...]]] = {message.name: set() for message in model.protocol.messages}
-    ahead: dict[tuple[str, str], set[tuple[Value, ...]]] = {}
+    sent: dict[str, set[tuple[types.Value, ...]]] = {message.name: set() for message in model.protocol.messages}
+    ahead: dict[tuple[str, str], set[tuple[types.Value, ...]]] = {}
     numbers = {token for _, token in state.led}
     for packet in (*state.packets, *(packet for link in state.links for packet in link.queue)):
         sent[packet.message].add((packet.sender.number, packet.receiver.number, *packet.arguments))
         numbers |= _collect_numbers(packet.arguments)
-    links: Counter[tuple[str, tuple[Value, ...]]] = Counter()
+    links: Counter[tuple[str, tuple[types.Value, ...]]] = Counter()
     for packet in (packet for link in state.links for packet in link.queue):
         ends = (packet.sender.number, packet.receiver.number)
         links[packet.message, ends] += 1
@@ -156,7 +141,7 @@ def make_sample(model: Model, state: State) -> Sample:
     )
 
 
-def _collect_numbers(values: tuple[Value, ...]) -> set[int]:
+def _collect_numbers(values: tuple[types.Value, ...]) -> set[int]:
     """Collect all integers in `values`. This includes process indices, which is harmless."""
     numbers: set[int] = set()
     for value in values:
@@ -170,16 +155,16 @@ def _collect_numbers(values: tuple[Value, ...]) -> set[int]:
 # Atoms ---------------------------------------------------------------------------------------------------------------
 
 
-def substitute_self(part: Any, process: Expression) -> Any:
+def substitute_self(part: Any, process: ir.Expression) -> Any:
     """Substitute `process` for `Self` in an expression."""
-    if isinstance(part, Self):
+    if isinstance(part, ir.Self):
         return process
     return with_parts(part, lambda child: substitute_self(child, process))
 
 
-def substitute_locals(part: Any, values: Mapping[Local, Expression]) -> Any:
+def substitute_locals(part: Any, values: Mapping[ir.Local, ir.Expression]) -> Any:
     """Substitute `values` for variables in an expression."""
-    if isinstance(part, Local):
+    if isinstance(part, ir.Local):
         return values.get(part, part)
     return with_parts(part, lambda child: substitute_locals(child, values))
 
@@ -189,36 +174,37 @@ def substitute_part(part: Any, old: object, new: object) -> Any:
     return new if part == old else with_parts(part, lambda child: substitute_part(child, old, new))
 
 
-def equality(left: Expression, right: Expression) -> Expression:
-    return Compare(Comparison.EQUAL, left, right)
+def equality(left: ir.Expression, right: ir.Expression) -> ir.Expression:
+    return ir.Compare(ir.Comparison.EQUAL, left, right)
 
 
-def between(first: Expression, middle: Expression, last: Expression) -> Expression:
+def between(first: ir.Expression, middle: ir.Expression, last: ir.Expression) -> ir.Expression:
     """Build the condition that, going around a ring from `first`, `middle` comes before `last`."""
     rotations = ((first, middle, last), (middle, last, first), (last, first, middle))
     cases = [
-        conjoin_expressions([Compare(Comparison.LESS, a, b), Compare(Comparison.LESS, b, c)]) for a, b, c in rotations
+        conjoin_expressions([ir.Compare(ir.Comparison.LESS, a, b), ir.Compare(ir.Comparison.LESS, b, c)])
+        for a, b, c in rotations
     ]
     return disjoin_expressions(cases)
 
 
-def conjoin_expressions(parts: list[Expression]) -> Expression:
+def conjoin_expressions(parts: list[ir.Expression]) -> ir.Expression:
     """Build the conjunction of `parts`, which is `true` if there are none."""
-    result: Expression | None = None
+    result: ir.Expression | None = None
     for part in parts:
-        result = part if result is None else Logical(Connective.AND, result, part)
-    return Constant(True, BOOL) if result is None else result
+        result = part if result is None else ir.Logical(ir.Connective.AND, result, part)
+    return ir.Constant(True, types.BOOL) if result is None else result
 
 
-def disjoin_expressions(parts: Sequence[Expression]) -> Expression:
-    return reduce(lambda left, right: Logical(Connective.OR, left, right), parts)
+def disjoin_expressions(parts: Sequence[ir.Expression]) -> ir.Expression:
+    return reduce(lambda left, right: ir.Logical(ir.Connective.OR, left, right), parts)
 
 
-def is_narrow(of: Type) -> bool:
+def is_narrow(of: types.Type) -> bool:
     """Return whether a type has so few values that it is a rank or round. These are never compared with terms."""
-    return isinstance(of, IntType) and of.high - of.low <= MAX_NARROW_RANGE
+    return isinstance(of, types.IntType) and of.high - of.low <= MAX_NARROW_RANGE
 
 
-def get_process_kind(local: Local) -> str:
-    assert isinstance(local.type, ProcessType)
+def get_process_kind(local: ir.Local) -> str:
+    assert isinstance(local.type, types.ProcessType)
     return local.type.kind

@@ -12,33 +12,26 @@ from typing import Any
 from oneleader.modelcheck.proof.inference.atom import substitute_self
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.spec import protocol as ir
 from oneleader.spec.fields import with_parts
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.order import compare_pairs, decode_pair
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Expression,
-    LeaderQuantification,
-    Protocol,
-    Quantifier,
-    Self,
-)
+from oneleader.spec.protocol import Protocol
 
 
 def reduce_pair_token(protocol: Protocol) -> Protocol | None:
     """Return the protocol with the number of its token as the token, or None if the token is not such a pair."""
     leader = protocol.leader
-    if leader is None or (pair := decode_pair(leader.token)) is None or not isinstance(pair[1], Self):
+    if leader is None or (pair := decode_pair(leader.token)) is None or not isinstance(pair[1], ir.Self):
         return None
     return replace(protocol, leader=replace(leader, token=pair[0]), properties=_split_tokens(protocol.properties, {}))
 
 
-def _split_tokens(tree: Any, pairs: dict[Expression, tuple[Expression, Expression]]) -> Any:
+def _split_tokens(tree: Any, pairs: dict[ir.Expression, tuple[ir.Expression, ir.Expression]]) -> Any:
     """Rewrite the comparisons of past tokens as comparisons of their numbers and processes."""
-    if isinstance(tree, LeaderQuantification):
+    if isinstance(tree, ir.LeaderQuantification):
         pairs = {**pairs, tree.token: (tree.token, tree.process)}
-    elif isinstance(tree, Compare) and pairs:
+    elif isinstance(tree, ir.Compare) and pairs:
         left, right = (pairs.get(side) or decode_pair(side) for side in (tree.left, tree.right))
         if left and right:
             return compare_pairs(tree.comparison, left, right)
@@ -49,14 +42,14 @@ def make_token_bound(original: Protocol, reduced: Protocol) -> Lemma:
     """Build the lemma that tokens never decrease. It is searched for `reduced`, and printed for `original`."""
     (led,) = (fact for fact in list_fact_types(original) if fact.form is Form.LED)
 
-    def state_for(protocol: Protocol) -> Expression:
+    def state_for(protocol: Protocol) -> ir.Expression:
         assert protocol.leader is not None
         current = substitute_self(protocol.leader.token, led.bound[0])
-        return led.quantified(Quantifier.FORALL, Compare(Comparison.LESS_EQUAL, led.bound[1], current))
+        return led.quantified(ir.Quantifier.FORALL, ir.Compare(ir.Comparison.LESS_EQUAL, led.bound[1], current))
 
     role = "no past leader had a higher token than it would have now"
     return Lemma(state_for(reduced), "tokens only rise", role, printed=state_for(original))
 
 
-def mentions_past_leaders(expression: Expression) -> bool:
-    return any(isinstance(part, LeaderQuantification) for part in walk_nodes(expression))
+def mentions_past_leaders(expression: ir.Expression) -> bool:
+    return any(isinstance(part, ir.LeaderQuantification) for part in walk_nodes(expression))

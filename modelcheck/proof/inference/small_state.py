@@ -26,23 +26,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
 )
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Comprehension,
-    Connective,
-    Constant,
-    Everyone,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    MessageQuantification,
-    Not,
-    Quantification,
-    Quantifier,
-)
 from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
 
 Bindings = Mapping[int, Symbolic]
@@ -66,8 +51,8 @@ class State:
     def __init__(self, world: SmallWorld, view: View) -> None:
         self.world, self.view = world, view
         self._literals: dict[tuple[object, ...], int] = {}
-        self._shapes: dict[int, tuple[tuple[int, tuple[int, ...]], Expression]] = {}
-        self._alike: dict[Expression, tuple[int, tuple[int, ...]]] = {}
+        self._shapes: dict[int, tuple[tuple[int, tuple[int, ...]], ir.Expression]] = {}
+        self._alike: dict[ir.Expression, tuple[int, tuple[int, ...]]] = {}
         self._facts = list_fact_types(world.setting.protocol)
         self._instances = {fact.name: list(self._iter_instances(fact)) for fact in self._facts}
         self._reading: list[tuple[Table, Table, Table]] = []
@@ -76,21 +61,23 @@ class State:
         """Encode the literals that `tables` reads. This must precede the query whose model is decoded."""
         self._reading = [self._read(fact) for fact in self._facts]
 
-    def among_the_nearest(self, expression: Expression) -> int:
+    def among_the_nearest(self, expression: ir.Expression) -> int:
         """Return the literal that a universal condition holds for the processes outside `SmallWorld.further`."""
         sets: dict[int, Symbolic] = {}
 
-        def exempt_further(part: Expression) -> Expression:
+        def exempt_further(part: ir.Expression) -> ir.Expression:
             match part:
-                case Quantification(Quantifier.FORALL, process, Everyone(of), body):
-                    spared = Local(FURTHER - len(sets), "further", of)
+                case ir.Quantification(ir.Quantifier.FORALL, process, ir.Everyone(of), body):
+                    spared = ir.Local(FURTHER - len(sets), "further", of)
                     sets[spared.identity] = self.world.further[of.of.kind]
-                    return replace(part, body=Logical(Connective.OR, Member(process, spared), exempt_further(body)))
+                    return replace(
+                        part, body=ir.Logical(ir.Connective.OR, ir.Member(process, spared), exempt_further(body))
+                    )
             return part
 
         return self.literal(exempt_further(expression), sets)
 
-    def literal(self, expression: Expression, known: Bindings = NO_BINDINGS) -> int:
+    def literal(self, expression: ir.Expression, known: Bindings = NO_BINDINGS) -> int:
         """Return the literal that a condition holds.
 
         Quantifiers range over the possible facts, and each subexpression is encoded once per assignment of its free
@@ -103,39 +90,46 @@ class State:
             cached = self._literals[key] = self._literal(expression, known)
         return cached
 
-    def _literal(self, expression: Expression, known: Bindings) -> int:
+    def _literal(self, expression: ir.Expression, known: Bindings) -> int:
         world, all_of = self.world, self.world.clauses.all_of
         match expression:
-            case Not(operand):
+            case ir.Not(operand):
                 return -self.literal(operand, known)
-            case Logical(connective, left, right):
-                item = self.literal(left, known) * (-1 if connective is Connective.OR else 1)
-                sign = 1 if connective is Connective.AND else -1
+            case ir.Logical(connective, left, right):
+                item = self.literal(left, known) * (-1 if connective is ir.Connective.OR else 1)
+                sign = 1 if connective is ir.Connective.AND else -1
                 return sign * (item if item == -TRUE_LITERAL else all_of((item, sign * self.literal(right, known))))
-            case Apply(name, None, (Comprehension(member, Everyone(), body),), BoolType()) if name in world.quorums:
+            case ir.Apply(name, None, (ir.Comprehension(member, ir.Everyone(), body),), BoolType()) if (
+                name in world.quorums
+            ):
                 inside = [self.literal(body, {**known, member.identity: item}) for item in self._everyone(member)]
                 each = (
                     (world.literal(is_quorum), *(inside[at] for at in subset))
                     for subset, is_quorum in world.quorums[name]
                 )
                 return -all_of(-all_of(item) for item in each)
-            case Quantification(quantifier, variable, domain, body):
+            case ir.Quantification(quantifier, variable, domain, body):
                 among = as_members(encode_expression(domain, self._scope(known)))
                 instances = [_Instance((item,), world.literal(among.has(item))) for item in self._everyone(variable)]
                 return self._encode_quantifier(quantifier, (variable,), instances, body, known)
-            case MessageQuantification(quantifier, message, parameters, sender, receiver, body, None):
+            case ir.MessageQuantification(quantifier, message, parameters, sender, receiver, body, None):
                 instances = self._instances[f"{Form.MESSAGE.value}/{message}"]
                 return self._encode_quantifier(quantifier, (sender, receiver, *parameters), instances, body, known)
-            case LeaderQuantification(quantifier, process, token, body):
+            case ir.LeaderQuantification(quantifier, process, token, body):
                 return self._encode_quantifier(
                     quantifier, (process, token), self._instances[f"{Form.LED.value}/"], body, known
                 )
         return world.literal(encode_condition(expression, self._scope(known)))
 
     def _encode_quantifier(
-        self, quantifier: Quantifier, bound: Sequence[Local], among: list[_Instance], body: Expression, known: Bindings
+        self,
+        quantifier: ir.Quantifier,
+        bound: Sequence[ir.Local],
+        among: list[_Instance],
+        body: ir.Expression,
+        known: Bindings,
     ) -> int:
-        sign, all_of = 1 if quantifier is Quantifier.EXISTS else -1, self.world.clauses.all_of
+        sign, all_of = 1 if quantifier is ir.Quantifier.EXISTS else -1, self.world.clauses.all_of
         names = [item.identity for item in bound]
         # Merge facts that differ only in fields the body ignores, such as the receiver.
         relevant = [at for at, item in enumerate(names) if item in self._shape_of(body)[1]]
@@ -150,41 +144,43 @@ class State:
             conjuncts.append(-all_of((-all_of(absent), sign * inside)))
         return -sign * all_of(conjuncts)
 
-    def _shape_of(self, expression: Expression) -> tuple[int, tuple[int, ...]]:
+    def _shape_of(self, expression: ir.Expression) -> tuple[int, tuple[int, ...]]:
         """Return an identifier that equal expressions share, and the identities of the expression's free variables."""
         cached = self._shapes.get(id(expression))
         if cached is None:
             cached = self._shapes[id(expression)] = self._shape(expression), expression
         return cached[0]
 
-    def _shape(self, expression: Expression) -> tuple[int, tuple[int, ...]]:
+    def _shape(self, expression: ir.Expression) -> tuple[int, tuple[int, ...]]:
         known = self._alike.get(expression)
         if known is None:
             left_open = self._open_in(expression)
             known = self._alike[expression] = len(self._alike), left_open
         return known
 
-    def _open_in(self, expression: Expression) -> tuple[int, ...]:
+    def _open_in(self, expression: ir.Expression) -> tuple[int, ...]:
         """Return the identities of the free variables. An over-approximation is safe and only reduces sharing."""
-        parts: tuple[Expression, ...]
-        bound: tuple[Local, ...] = ()
+        parts: tuple[ir.Expression, ...]
+        bound: tuple[ir.Local, ...] = ()
         match expression:
-            case Logical(_, left, right):
+            case ir.Logical(_, left, right):
                 parts = left, right
-            case Not(operand) | Apply(_, None, (Comprehension() as operand,)):
+            case ir.Not(operand) | ir.Apply(_, None, (ir.Comprehension() as operand,)):
                 parts = (operand,)
-            case Quantification(_, variable, domain, body) | Comprehension(variable, domain, body):
+            case ir.Quantification(_, variable, domain, body) | ir.Comprehension(variable, domain, body):
                 parts, bound = (domain, body), (variable,)
-            case MessageQuantification(_, _, parameters, sender, receiver, body, None):
+            case ir.MessageQuantification(_, _, parameters, sender, receiver, body, None):
                 parts, bound = (body,), (sender, receiver, *parameters)
-            case LeaderQuantification(_, process, token, body):
+            case ir.LeaderQuantification(_, process, token, body):
                 parts, bound = (body,), (process, token)
             case _:
-                return tuple(dict.fromkeys(item.identity for item in walk_nodes(expression) if isinstance(item, Local)))
+                return tuple(
+                    dict.fromkeys(item.identity for item in walk_nodes(expression) if isinstance(item, ir.Local))
+                )
         free = dict.fromkeys(item for part in parts for item in self._shape_of(part)[1])
         return tuple(item for item in free if all(item != local.identity for local in bound))
 
-    def _everyone(self, process: Local) -> tuple[Term, ...]:
+    def _everyone(self, process: ir.Local) -> tuple[Term, ...]:
         return self.world.setting.processes[get_process_kind(process)]
 
     def _scope(self, known: Bindings) -> Scope:
@@ -240,30 +236,30 @@ class State:
                 literals[row, at, : len(options)] = known[key]
         return np.array([instance.there for instance in instances], dtype=np.int32), literals, values
 
-    def _iter_column_values(self, column: Expression) -> Iterator[tuple[int, Expression, dict[int, Symbolic]]]:
+    def _iter_column_values(self, column: ir.Expression) -> Iterator[tuple[int, ir.Expression, dict[int, Symbolic]]]:
         """Yield each possible value of a column as a table entry, as an expression, and with that expression's
         bindings.
         """
         if isinstance(column.type, OptionType):
-            yield NONE, Constant(None, column.type), {}
+            yield NONE, ir.Constant(None, column.type), {}
         match column.type:
             case ProcessType(kind) | OptionType(ProcessType(kind)):
-                variable = Local(-1, "", ProcessType(kind))
+                variable = ir.Local(-1, "", ProcessType(kind))
                 for at, process in enumerate(self.world.setting.processes[kind]):
                     yield at, variable, {variable.identity: process}
             case BoolType():
-                yield 1, Constant(True, column.type), {}
+                yield 1, ir.Constant(True, column.type), {}
             case (EnumType(values) as of) | OptionType(EnumType(values) as of):
-                yield from ((encode_table_value(value, of), Constant(value, of), {}) for value in values)
+                yield from ((encode_table_value(value, of), ir.Constant(value, of), {}) for value in values)
             case NatType() | IntType() | NumberType():
-                yield from ((value, Constant(value, NAT), {}) for value in self.world.clauses.numbers if value)
+                yield from ((value, ir.Constant(value, NAT), {}) for value in self.world.clauses.numbers if value)
             case _:
                 raise TypeError(f"no column is a {column.type}")
 
 
-def quantify_over_self(expression: Expression, kind: str | None) -> Expression:
+def quantify_over_self(expression: ir.Expression, kind: str | None) -> ir.Expression:
     """Quantify a condition on `self` over all processes of `kind`, unless `kind` is None."""
     if kind is None:
         return expression
-    process = Local(FURTHER + 1, "p", ProcessType(kind))
-    return Quantification(Quantifier.FORALL, process, everyone(process), substitute_self(expression, process))
+    process = ir.Local(FURTHER + 1, "p", ProcessType(kind))
+    return ir.Quantification(ir.Quantifier.FORALL, process, everyone(process), substitute_self(expression, process))

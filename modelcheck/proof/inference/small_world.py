@@ -16,33 +16,13 @@ from itertools import combinations, pairwise, product
 import numpy as np
 from numpy.typing import NDArray
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims, make_history_claim
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
 from oneleader.modelcheck.proof.encode.expressions import finite_values
 from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.initial import initial_view
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    NUMERIC,
-    POSITION,
-    TRUE,
-    Term,
-    apply,
-    at_most,
-    conjunction,
-    disjunction,
-    equal,
-    implication,
-    less,
-    negation,
-    number,
-    rebuild,
-    substitute,
-    subterms,
-    truth,
-    unfold_definitions,
-)
 from oneleader.modelcheck.proof.encode.propositional import define_exact_quorums
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
@@ -63,7 +43,7 @@ from oneleader.spec.protocol import (
 from oneleader.spec.types import IntType
 
 Truths = NDArray[np.bool_]
-Payload = tuple[Term, ...]
+Payload = tuple[logic.Term, ...]
 INITIAL_STEP_NAME = "initialization"
 PAYLOAD_SLOTS = 3
 """The number of distinct payloads per message type, and of distinct tokens in the leader history."""
@@ -101,13 +81,13 @@ class SmallWorld:
             if name == "led" or name.startswith("sent/"):
                 sorts = symbol.arguments[1 if name == "led" else 2 :]
                 self.slots[name] = self.slots[POST_STATE_PREFIX + name] = [
-                    tuple(apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
+                    tuple(logic.apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
                     for slot in range(PAYLOAD_SLOTS if sorts else 1)
                 ]
                 self._meanings |= {
                     relation: partial(self._is_held, relation) for relation in (name, POST_STATE_PREFIX + name)
                 }
-        self._plain: dict[Term, Term] = {}
+        self._plain: dict[logic.Term, logic.Term] = {}
         self.quorums = {name: list_possible_quorums(setting, system) for name, system in setting.quorum_systems.items()}
         for name, system in setting.quorum_systems.items():
             self._meanings[system.sort] = partial(self._holds_a_quorum, name)
@@ -116,10 +96,12 @@ class SmallWorld:
         for first, *others in self.slots.values():
             self._break_slot_symmetry(first, others)
         self.before: View = base_view(setting)
-        self.after: View = lambda symbol, arguments: apply(
+        self.after: View = lambda symbol, arguments: logic.apply(
             POST_STATE_PREFIX + symbol, setting.symbols[symbol].result, *arguments
         )
-        self.further = {kind: Members(kind, partial(apply, f"further/{kind}", BOOL)) for kind in setting.kinds}
+        self.further = {
+            kind: Members(kind, partial(logic.apply, f"further/{kind}", logic.BOOL)) for kind in setting.kinds
+        }
         """Processes that take no part in the step.
 
         A chain of origins ends among a few processes, but a solver cannot rely on that for an arbitrary number. No
@@ -132,12 +114,12 @@ class SmallWorld:
             self.clauses.add(self.literal(history.holds(self.after)))  # reserves a slot for a new token
         start, fails = initial_view(setting)
         self.steps = [
-            self._encode_step(INITIAL_STEP_NAME, start, TRUE, fails, None),
+            self._encode_step(INITIAL_STEP_NAME, start, logic.TRUE, fails, None),
             *map(self._encode_unit, encode_steps(setting, self.before)),
         ]
 
-    def literal(self, formula: Term) -> int:
-        return self.clauses.literal(unfold_definitions(self._expand_quantifiers(formula), self._meanings))
+    def literal(self, formula: logic.Term) -> int:
+        return self.clauses.literal(logic.unfold_definitions(self._expand_quantifiers(formula), self._meanings))
 
     def core(self, assumptions: Sequence[int]) -> set[int] | None:
         """Return an unsat core of `assumptions`, or None if they are satisfiable."""
@@ -154,114 +136,124 @@ class SmallWorld:
         for earlier, later in pairwise(others):
             self.clauses.require(self._precedes(earlier, later))
         for other in others:
-            self.clauses.require(disjunction((self._precedes(first, other), self._precedes(other, first))))
+            self.clauses.require(logic.disjunction((self._precedes(first, other), self._precedes(other, first))))
 
-    def _precedes(self, left: Payload, right: Payload) -> Term:
+    def _precedes(self, left: Payload, right: Payload) -> logic.Term:
         """Return the lexicographic order. It is strict if payloads have a number, and so enough values to differ."""
-        precedes = truth(not any(term.sort in NUMERIC for term in left))
+        precedes = logic.truth(not any(term.sort in logic.NUMERIC for term in left))
         for own, other in zip(left[::-1], right[::-1], strict=True):
-            if own.sort in NUMERIC:
-                is_less = less(own, other)
+            if own.sort in logic.NUMERIC:
+                is_less = logic.less(own, other)
             else:
                 pairs = combinations(finite_values(self.setting, own.sort) or (), 2)
-                is_less = disjunction(conjunction((equal(own, low), equal(other, high))) for low, high in pairs)
-            precedes = disjunction((is_less, conjunction((equal(own, other), precedes))))
+                is_less = logic.disjunction(
+                    logic.conjunction((logic.equal(own, low), logic.equal(other, high))) for low, high in pairs
+                )
+            precedes = logic.disjunction((is_less, logic.conjunction((logic.equal(own, other), precedes))))
         return precedes
 
     def _encode_unit(self, unit: Unit) -> Step:
         enabled, event = [unit.enabled], unit.handler.event if unit.handler is not None else None
         if isinstance(event, OnMessage):  # By symmetry, deliver the payload in the first slot.
             first = self.slots[f"sent/{event.message}"][0]
-            payload = sorted(unit.constants[2 : 2 + len(first)], key=lambda term: term.sort != POSITION)
-            enabled += map(equal, payload, first)
+            payload = sorted(unit.constants[2 : 2 + len(first)], key=lambda term: term.sort != logic.POSITION)
+            enabled += map(logic.equal, payload, first)
         for kind, further in self.further.items():
             involved = [term for term in unit.constants if term.sort == process_sort(kind)]
-            enabled += [negation(further.has(term)) for term in involved]
+            enabled += [logic.negation(further.has(term)) for term in involved]
             if not self.setting.kinds[kind].ordered:  # By symmetry, the first processes take part.
                 everyone = self.setting.processes[kind]
                 enabled += [
-                    disjunction(equal(term, item) for item in everyone[: at + 1]) for at, term in enumerate(involved)
+                    logic.disjunction(logic.equal(term, item) for item in everyone[: at + 1])
+                    for at, term in enumerate(involved)
                 ]
         for sending in unit.sent:
             for receiver in self.setting.processes[self.setting.messages[sending.message].receiver]:
-                has_room = implication(sending.to(receiver), self._has_room(unit, sending, receiver))
-                enabled.append(disjunction((has_room, unit.fails)))  # No slot holds a value that is out of range.
+                has_room = logic.implication(sending.to(receiver), self._has_room(unit, sending, receiver))
+                enabled.append(logic.disjunction((has_room, unit.fails)))  # No slot holds a value that is out of range.
         for name, slots in self.slots.items():
             if not (isinstance(event, OnMessage) and name.endswith(f"sent/{event.message}")) and len(slots) > 1:
                 enabled.append(self._precedes(slots[0], slots[1]))
         after = unit.after(self.before)
-        return self._encode_step(unit.name, after, conjunction(enabled), unit.fails, frozenset(unit.changes))
+        return self._encode_step(unit.name, after, logic.conjunction(enabled), unit.fails, frozenset(unit.changes))
 
-    def _has_room(self, unit: Unit, sending: SendEffect, receiver: Term) -> Term:
+    def _has_room(self, unit: Unit, sending: SendEffect, receiver: logic.Term) -> logic.Term:
         """Return the formula that some slot has the payload of a message that a step sends."""
         symbol, message = f"sent/{sending.message}", self.setting.messages[sending.message]
         link, cases = (actor_term(message.sender), receiver), []
         for slot in self.slots[symbol]:
-            conditions = list(map(equal, sending.carries(receiver)[::-1], slot[::-1]))
+            conditions = list(map(logic.equal, sending.carries(receiver)[::-1], slot[::-1]))
             if self.setting.has_positions:
                 end = self.before(f"end/{message.sender}/{message.receiver}", link)
-                conditions += [at_most(end, slot[0]), unit.after(self.before)(symbol, (*link, *slot))]
-            cases.append(conjunction(conditions))
-        return disjunction(cases)
+                conditions += [logic.at_most(end, slot[0]), unit.after(self.before)(symbol, (*link, *slot))]
+            cases.append(logic.conjunction(conditions))
+        return logic.disjunction(cases)
 
-    def _encode_step(self, name: str, after: View, enabled: Term, fails: Term, changes: frozenset[str] | None) -> Step:
+    def _encode_step(
+        self, name: str, after: View, enabled: logic.Term, fails: logic.Term, changes: frozenset[str] | None
+    ) -> Step:
         taken, failure = self.clauses.fresh(), self.literal(fails)
         self.clauses.add(-taken, self.literal(enabled))
         for symbol in self.setting.symbols.values():
             slots = self.slots.get(symbol.name, [()])
             ranges = [finite_values(self.setting, sort) or () for sort in symbol.arguments]
             for who, slot in product(product(*ranges[: len(ranges) - len(slots[0])]), slots):
-                same = equal(self.after(symbol.name, (*who, *slot)), after(symbol.name, (*who, *slot)))
+                same = logic.equal(self.after(symbol.name, (*who, *slot)), after(symbol.name, (*who, *slot)))
                 self.clauses.add(-taken, failure, self.literal(same))
         return Step(name, taken, failure, changes)
 
-    def _is_held(self, relation: str, arguments: tuple[Term, ...]) -> Term:
+    def _is_held(self, relation: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
         slots = self.slots[relation]
         cut = len(arguments) - len(slots[0])
         who, what = arguments[:cut], arguments[cut:]
-        return disjunction(
-            conjunction((apply(f"{relation}/{at}", BOOL, *who), *map(equal, what, slot)))
+        return logic.disjunction(
+            logic.conjunction((logic.apply(f"{relation}/{at}", logic.BOOL, *who), *map(logic.equal, what, slot)))
             for at, slot in enumerate(slots)
             if what == slot or what not in slots
         )
 
-    def _holds_a_quorum(self, system: str, inside: tuple[Term, ...]) -> Term:
-        return disjunction(
-            conjunction((is_quorum, *(inside[at] for at in subset))) for subset, is_quorum in self.quorums[system]
+    def _holds_a_quorum(self, system: str, inside: tuple[logic.Term, ...]) -> logic.Term:
+        return logic.disjunction(
+            logic.conjunction((is_quorum, *(inside[at] for at in subset))) for subset, is_quorum in self.quorums[system]
         )
 
-    def _owns(self, kind: str, arguments: tuple[Term, ...]) -> Term:
+    def _owns(self, kind: str, arguments: tuple[logic.Term, ...]) -> logic.Term:
         (ballot, owner), everyone = arguments, self.setting.processes[kind]
-        return disjunction(
-            conjunction((equal(ballot, number(value)), equal(owner, everyone[value % len(everyone)])))
+        return logic.disjunction(
+            logic.conjunction(
+                (logic.equal(ballot, logic.number(value)), logic.equal(owner, everyone[value % len(everyone)]))
+            )
             for value in self.clauses.numbers
         )
 
-    def _expand_quantifiers(self, part: Term) -> Term:
+    def _expand_quantifiers(self, part: logic.Term) -> logic.Term:
         """Expand the remaining quantifiers, which range over quorums, message payloads or tokens."""
         result = self._plain.get(part)
         if result is None:
             if part.operator == "exists" and part.arguments[0].sort.startswith(quorum_sort("")):
-                result = disjunction(map(self._expand_quantifiers, self._iter_quorum_instances(*part.arguments)))
+                result = logic.disjunction(map(self._expand_quantifiers, self._iter_quorum_instances(*part.arguments)))
             elif part.operator in ("forall", "exists"):
                 *bound, body = part.arguments
-                join = conjunction if part.operator == "forall" else disjunction
+                join = logic.conjunction if part.operator == "forall" else logic.disjunction
                 result = join(map(self._expand_quantifiers, self._iter_slot_instances(frozenset(bound), body)))
             else:
-                result = rebuild(part, tuple(map(self._expand_quantifiers, part.arguments)))
+                result = logic.rebuild(part, tuple(map(self._expand_quantifiers, part.arguments)))
             self._plain[part] = result
         return result
 
-    def _iter_quorum_instances(self, quorum: Term, body: Term) -> Iterator[Term]:
+    def _iter_quorum_instances(self, quorum: logic.Term, body: logic.Term) -> Iterator[logic.Term]:
         name, system = next(item for item in self.setting.quorum_systems.items() if item[1].sort == quorum.sort)
-        inside = [apply(f"member/{system.called}", BOOL, item, quorum) for item in self.setting.processes[system.kind]]
+        inside = [
+            logic.apply(f"member/{system.called}", logic.BOOL, item, quorum)
+            for item in self.setting.processes[system.kind]
+        ]
         for subset, is_quorum in self.quorums[name]:
-            yield conjunction(
-                (is_quorum, substitute(body, {item: truth(at in subset) for at, item in enumerate(inside)}))
+            yield logic.conjunction(
+                (is_quorum, logic.substitute(body, {item: logic.truth(at in subset) for at, item in enumerate(inside)}))
             )
 
-    def _iter_slot_instances(self, bound: frozenset[Term], body: Term) -> Iterator[Term]:
-        parts = [term for term in subterms(body) if not bound.isdisjoint(term.arguments)]
+    def _iter_slot_instances(self, bound: frozenset[logic.Term], body: logic.Term) -> Iterator[logic.Term]:
+        parts = [term for term in logic.subterms(body) if not bound.isdisjoint(term.arguments)]
         if not parts:
             yield body
             return
@@ -272,7 +264,7 @@ class SmallWorld:
             chosen = {
                 term: value for term, value in zip(held[0].arguments[::-1], slot[::-1], strict=False) if term in bound
             }
-            yield from self._iter_slot_instances(bound - chosen.keys(), substitute(body, chosen))
+            yield from self._iter_slot_instances(bound - chosen.keys(), logic.substitute(body, chosen))
 
 
 def _list_clock_ranges(setting: Setting) -> dict[str, range]:

@@ -6,19 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from enum import Enum
 from functools import lru_cache, reduce
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.counted_quorums import build_intersection_obligation, build_majority_obligation
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    TRUE,
-    Term,
-    apply,
-    arithmetic,
-    choice,
-    conjunction,
-    implication,
-    less,
-    number,
-)
 from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, render_obligation
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
@@ -247,7 +236,7 @@ def _build_size_obligations(setting: Setting, guarantee: Guarantee, prefix: str)
             hypotheses.append(
                 Goal("stamp", "the stamp fits the term", is_stamped_consistently(step.before, membership))
             )
-        if goals := tuple(goal for goal in required if goal.formula is not TRUE):
+        if goals := tuple(goal for goal in required if goal.formula is not logic.TRUE):
             title = f"the spec meets the requirements in: {unit.name}"
             yield render(Obligation(f"{prefix}-step-{index:02}", title, tuple(hypotheses), unit, goals))
 
@@ -277,15 +266,17 @@ def _require_own_majority(setting: Setting, members: str, prefix: str) -> Obliga
     state = NodeState(setting, base_view(setting), kind)
     is_member = state.nodes(members)
 
-    def is_chosen(node: Term) -> Term:
-        return apply("chosen", BOOL, node)
+    def is_chosen(node: logic.Term) -> logic.Term:
+        return logic.apply("chosen", logic.BOOL, node)
 
-    def count(holds: Callable[[Term], Term], weight: int) -> Term:
-        terms = (choice(holds(node), number(weight), number(0)) for node in setting.processes[kind])
-        return reduce(lambda left, right: arithmetic("+", left, right), terms)
+    def count(holds: Callable[[logic.Term], logic.Term], weight: int) -> logic.Term:
+        terms = (logic.choice(holds(node), logic.number(weight), logic.number(0)) for node in setting.processes[kind])
+        return reduce(lambda left, right: logic.arithmetic("+", left, right), terms)
 
-    is_majority = less(count(is_member, 1), count(lambda node: conjunction((is_member(node), is_chosen(node))), 2))
+    is_majority = logic.less(
+        count(is_member, 1), count(lambda node: logic.conjunction((is_member(node), is_chosen(node))), 2)
+    )
     title = "every quorum is a majority of the node's members"
-    goal = Goal("requirement", title, implication(state.is_quorum(is_chosen), is_majority))
-    functions = (("chosen", (process_sort(kind),), BOOL), (state.me.name, (), process_sort(kind)))
+    goal = Goal("requirement", title, logic.implication(state.is_quorum(is_chosen), is_majority))
+    functions = (("chosen", (process_sort(kind),), logic.BOOL), (state.me.name, (), process_sort(kind)))
     return Obligation(f"{prefix}-majority", title, (), None, (goal,), functions)

@@ -7,27 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import QUORUM
-from oneleader.spec.protocol import (
-    Apply,
-    Assign,
-    Broadcast,
-    Call,
-    Compare,
-    Comparison,
-    Constant,
-    Expression,
-    Handler,
-    OneOf,
-    OnMessage,
-    OnTimeout,
-    Protocol,
-    Read,
-    Send,
-    Timer,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType
 
 
@@ -43,7 +27,7 @@ class ElectionRoles:
     vote: str
     voters: str
     ballot: str
-    is_candidate: Expression
+    is_candidate: ir.Expression
 
 
 @immutable
@@ -73,12 +57,12 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
     if (leading := _match_role_test(_expand(protocol, leader.condition))) is not None:
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))
-            if not isinstance(handler.event, OnMessage) or not any(_assigns(node, *leading) for node in nodes):
+            if not isinstance(handler.event, ir.OnMessage) or not any(_assigns(node, *leading) for node in nodes):
                 continue
             tests = [
                 node
                 for node in nodes
-                if isinstance(node, Compare | OneOf)
+                if isinstance(node, ir.Compare | ir.OneOf)
                 and (test := _match_role_test(node))
                 and test[0] == leading[0]
                 and test != leading
@@ -86,9 +70,9 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
             counted = [
                 part.variable
                 for node in nodes
-                if isinstance(node, Apply) and node.definition == QUORUM
+                if isinstance(node, ir.Apply) and node.definition == QUORUM
                 for part in walk_nodes(node.arguments)
-                if isinstance(part, Read) and isinstance(part.type, SetType)
+                if isinstance(part, ir.Read) and isinstance(part.type, SetType)
             ]
             if tests and counted:
                 return ElectionRoles(term, votes[0], counted[0], handler.event.message, tests[0])
@@ -101,7 +85,7 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
 def find_token_variable(protocol: Protocol) -> str:
     """Return the variable that is the leader's token, or an empty string if the token is another expression."""
     token = None if protocol.leader is None else _expand(protocol, protocol.leader.token)
-    return token.variable if isinstance(token, Read) else ""
+    return token.variable if isinstance(token, ir.Read) else ""
 
 
 def find_membership_roles(protocol: Protocol, election: ElectionRoles) -> MembershipRoles:
@@ -124,10 +108,10 @@ def find_membership_roles(protocol: Protocol, election: ElectionRoles) -> Member
 def list_answered(protocol: Protocol, answer: str) -> list[str]:
     """Return the messages whose handlers can send the message `answer`."""
     answering = (handler.event for handler in protocol.handlers if _sends(protocol, handler, answer))
-    return list(dict.fromkeys(event.message for event in answering if isinstance(event, OnMessage)))
+    return list(dict.fromkeys(event.message for event in answering if isinstance(event, ir.OnMessage)))
 
 
-def find_heartbeat_timer(protocol: Protocol) -> Timer | None:
+def find_heartbeat_timer(protocol: Protocol) -> ir.Timer | None:
     """Return the shortest timer at which a leader asks for confirmation, if there is one."""
     leader = protocol.leader
     if leader is None or leader.confirmed_by is None:
@@ -136,7 +120,7 @@ def find_heartbeat_timer(protocol: Protocol) -> Timer | None:
     sending = [
         handler.event for handler in protocol.handlers if any(_sends(protocol, handler, name) for name in heartbeats)
     ]
-    timers = (timer for timer in protocol.kind(leader.kind).timers if OnTimeout(timer.name) in sending)
+    timers = (timer for timer in protocol.kind(leader.kind).timers if ir.OnTimeout(timer.name) in sending)
     return min(timers, key=lambda timer: timer.high, default=None)
 
 
@@ -160,15 +144,15 @@ def find_parameter(protocol: Protocol, message: str, variable: str, *, is_token:
 def _list_positions_sent(protocol: Protocol, message: str, variable: str) -> Iterator[int]:
     """Yield each position at which a statement sends the value of a variable in a message."""
     for node in walk_nodes((protocol.handlers, protocol.procedures)):
-        if isinstance(node, Send | Broadcast) and node.message == message:
+        if isinstance(node, ir.Send | ir.Broadcast) and node.message == message:
             for index, argument in enumerate(node.arguments):
-                if isinstance(value := _expand(protocol, argument), Read) and value.variable == variable:
+                if isinstance(value := _expand(protocol, argument), ir.Read) and value.variable == variable:
                     yield index
 
 
-def _expand(protocol: Protocol, expression: Expression) -> Expression:
+def _expand(protocol: Protocol, expression: ir.Expression) -> ir.Expression:
     """Replace a call of a definition without parameters by its body."""
-    while isinstance(expression, Apply) and not expression.arguments:
+    while isinstance(expression, ir.Apply) and not expression.arguments:
         expression = protocol.definition(expression.definition).body
     return expression
 
@@ -177,9 +161,9 @@ def _match_role_test(node: object) -> tuple[str, object] | None:
     """Return the variable and the value of a test such as `role == leader`."""
     match node:
         case (
-            Compare(Comparison.EQUAL, Read(_, variable), Constant(value))
-            | Compare(Comparison.EQUAL, Constant(value), Read(_, variable))
-            | OneOf(Read(_, variable), (Constant(value),))
+            ir.Compare(ir.Comparison.EQUAL, ir.Read(_, variable), ir.Constant(value))
+            | ir.Compare(ir.Comparison.EQUAL, ir.Constant(value), ir.Read(_, variable))
+            | ir.OneOf(ir.Read(_, variable), (ir.Constant(value),))
         ):
             return variable, value
         case _:
@@ -187,14 +171,15 @@ def _match_role_test(node: object) -> tuple[str, object] | None:
 
 
 def _assigns(node: object, variable: str, value: object) -> bool:
-    if not isinstance(node, Assign) or node.variable != variable:
+    if not isinstance(node, ir.Assign) or node.variable != variable:
         return False
-    return isinstance(node.value, Constant) and node.value.value == value
+    return isinstance(node.value, ir.Constant) and node.value.value == value
 
 
-def _sends(protocol: Protocol, handler: Handler, message: str) -> bool:
+def _sends(protocol: Protocol, handler: ir.Handler, message: str) -> bool:
     return any(
-        isinstance(node, Send | Broadcast) and node.message == message for node in _walk_handler(protocol, handler)
+        isinstance(node, ir.Send | ir.Broadcast) and node.message == message
+        for node in _walk_handler(protocol, handler)
     )
 
 
@@ -202,7 +187,7 @@ def _walk_handler(protocol: Protocol, code: object) -> Iterator[object]:
     """Yield the nodes of a handler, and of the procedures and definitions that it calls."""
     for node in walk_nodes(code):
         yield node
-        if isinstance(node, Call):
+        if isinstance(node, ir.Call):
             yield from _walk_handler(protocol, protocol.procedure(node.procedure).body)
-        elif isinstance(node, Apply) and node.definition != QUORUM:
+        elif isinstance(node, ir.Apply) and node.definition != QUORUM:
             yield from _walk_handler(protocol, protocol.definition(node.definition).body)

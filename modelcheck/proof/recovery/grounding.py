@@ -13,28 +13,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import count
 
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    FALSE,
-    TRUE,
-    Term,
-    apply,
-    choice,
-    conjunction,
-    disjunction,
-    equal,
-    exists,
-    implication,
-    negation,
-    rebuild,
-    substitute,
-    subterms,
-)
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.setting import process_sort, quorum_sort
 from oneleader.modelcheck.proof.recovery.rounds import Predicate
 
 
-def ground(kind: str, facts: Sequence[Term], failures: Sequence[Term], known_quorum: Predicate | None) -> list[Term]:
+def ground(
+    kind: str, facts: Sequence[logic.Term], failures: Sequence[logic.Term], known_quorum: Predicate | None
+) -> list[logic.Term]:
     """Return quantifier-free consequences of some formulas.
 
     Args:
@@ -44,8 +30,8 @@ def ground(kind: str, facts: Sequence[Term], failures: Sequence[Term], known_quo
         known_quorum: A set that is assumed to be a majority, if there is one.
     """
     grounder = _Grounder(kind, known_quorum)
-    seen: set[Term] = set()
-    parts = (part for formula in (*facts, *failures) for part in subterms(formula, seen))
+    seen: set[logic.Term] = set()
+    parts = (part for formula in (*facts, *failures) for part in logic.subterms(formula, seen))
     processes = [
         part for part in parts if part.operator == "apply" and part.sort == grounder.sort and not part.arguments
     ]
@@ -54,7 +40,9 @@ def ground(kind: str, facts: Sequence[Term], failures: Sequence[Term], known_quo
     formulas += [grounder.abstract(failure) for failure in failures]
     processes += grounder.witnesses if known_quorum is None else grounder.non_members
     for holds, variable, body in list(grounder.universals):
-        formulas += [implication(holds, grounder.abstract(substitute(body, {variable: p}))) for p in processes]
+        formulas += [
+            logic.implication(holds, grounder.abstract(logic.substitute(body, {variable: p}))) for p in processes
+        ]
     return formulas + grounder.constraints
 
 
@@ -63,30 +51,30 @@ class _Grounder:
         self.kind = kind
         self.sort = process_sort(kind)
         self.known_quorum = known_quorum
-        self.constraints: list[Term] = []
-        self.universals: list[tuple[Term, Term, Term]] = []
-        self.witnesses: list[Term] = []
-        self.members: list[Term] = []
-        self.non_members: list[Term] = []
-        self._results: dict[Term, Term] = {}
-        self._quorum_tests: dict[Term, Term] = {}
+        self.constraints: list[logic.Term] = []
+        self.universals: list[tuple[logic.Term, logic.Term, logic.Term]] = []
+        self.witnesses: list[logic.Term] = []
+        self.members: list[logic.Term] = []
+        self.non_members: list[logic.Term] = []
+        self._results: dict[logic.Term, logic.Term] = {}
+        self._quorum_tests: dict[logic.Term, logic.Term] = {}
         self._numbers = count()
 
-    def abstract(self, term: Term) -> Term:
+    def abstract(self, term: logic.Term) -> logic.Term:
         """Replace each outermost quantifier with a Boolean constant, and record what is known about it."""
         if term not in self._results:
             if term.operator in ("forall", "exists"):
                 self._results[term] = self._abstract_quantifier(term)
             else:
-                self._results[term] = rebuild(term, tuple(map(self.abstract, term.arguments)))
+                self._results[term] = logic.rebuild(term, tuple(map(self.abstract, term.arguments)))
         return self._results[term]
 
-    def _new_constant(self, sort: str, category: list[Term]) -> Term:
-        category.append(apply(f"witness/{next(self._numbers)}", sort))
+    def _new_constant(self, sort: str, category: list[logic.Term]) -> logic.Term:
+        category.append(logic.apply(f"witness/{next(self._numbers)}", sort))
         return category[-1]
 
-    def _abstract_quantifier(self, term: Term) -> Term:
-        name = apply(f"quantifier/{next(self._numbers)}", BOOL)
+    def _abstract_quantifier(self, term: logic.Term) -> logic.Term:
+        name = logic.apply(f"quantifier/{next(self._numbers)}", logic.BOOL)
         *variables, body = term.arguments
         quorums = [variable for variable in variables if variable.sort == quorum_sort(self.kind)]
         variables = [variable for variable in variables if variable not in quorums]
@@ -95,41 +83,45 @@ class _Grounder:
                 self._constrain_quorum(name, quorums[0], body)
             return name
         if term.operator == "exists":
-            body = exists(quorums, body)
+            body = logic.exists(quorums, body)
         elif quorums:
             return name
         if any(variable.sort != self.sort for variable in variables):
             return name
-        holds, body = (name, body) if term.operator == "forall" else (negation(name), negation(body))
+        holds, body = (name, body) if term.operator == "forall" else (logic.negation(name), logic.negation(body))
         witnesses = {variable: self._new_constant(self.sort, self.witnesses) for variable in variables}
-        self.constraints.append(disjunction((holds, negation(self.abstract(substitute(body, witnesses))))))
+        self.constraints.append(
+            logic.disjunction((holds, logic.negation(self.abstract(logic.substitute(body, witnesses)))))
+        )
         if len(variables) == 1:
             self.universals.append((holds, variables[0], body))
         return name
 
-    def _constrain_quorum(self, is_quorum: Term, quorum: Term, body: Term) -> None:
+    def _constrain_quorum(self, is_quorum: logic.Term, quorum: logic.Term, body: logic.Term) -> None:
         """Constrain a formula that says that a set contains a quorum. Any other formula stays unconstrained."""
         if body.operator != "forall" or len(body.arguments) != 2:
             return
         member, condition = body.arguments
-        membership = apply(f"member/{self.kind}", BOOL, member, quorum)
-        in_set = substitute(condition, {membership: TRUE})
-        if substitute(condition, {membership: FALSE}) is not TRUE or quorum in subterms(in_set):
+        membership = logic.apply(f"member/{self.kind}", logic.BOOL, member, quorum)
+        in_set = logic.substitute(condition, {membership: logic.TRUE})
+        if logic.substitute(condition, {membership: logic.FALSE}) is not logic.TRUE or quorum in logic.subterms(in_set):
             return
 
         # The same set can be written with different bound variables, for example in a guard and in the goal.
-        known = self._quorum_tests.setdefault(substitute(in_set, {member: apply("member", self.sort)}), is_quorum)
+        known = self._quorum_tests.setdefault(
+            logic.substitute(in_set, {member: logic.apply("member", self.sort)}), is_quorum
+        )
         if known is not is_quorum:
-            self.constraints.append(equal(is_quorum, known))
+            self.constraints.append(logic.equal(is_quorum, known))
             return
 
-        def contains(process: Term) -> Term:
-            return self.abstract(substitute(in_set, {member: process}))
+        def contains(process: logic.Term) -> logic.Term:
+            return self.abstract(logic.substitute(in_set, {member: process}))
 
         first, second = (self._new_constant(self.sort, self.members) for _ in range(2))
-        two_members = conjunction((contains(first), contains(second), negation(equal(first, second))))
-        self.constraints.append(implication(is_quorum, two_members))
+        two_members = logic.conjunction((contains(first), contains(second), logic.negation(logic.equal(first, second))))
+        self.constraints.append(logic.implication(is_quorum, two_members))
         if self.known_quorum is not None:
             missing = self._new_constant(self.sort, self.non_members)
-            lacks_member = conjunction((self.known_quorum(missing), negation(contains(missing))))
-            self.constraints.append(choice(is_quorum, self.known_quorum(first), lacks_member))
+            lacks_member = logic.conjunction((self.known_quorum(missing), logic.negation(contains(missing))))
+            self.constraints.append(logic.choice(is_quorum, self.known_quorum(first), lacks_member))

@@ -7,27 +7,9 @@ from functools import lru_cache
 from itertools import combinations
 from weakref import WeakKeyDictionary
 
+from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_is_quorum, encode_leadership
-from oneleader.modelcheck.proof.encode.logic import (
-    BOOL,
-    NUMBER,
-    TRUE,
-    Term,
-    apply,
-    at_most,
-    conjunction,
-    disjunction,
-    equal,
-    exists,
-    for_all,
-    less,
-    negation,
-    number,
-    substitute,
-    subterms,
-    truth,
-)
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view
 from oneleader.modelcheck.proof.encode.values import Members
@@ -44,29 +26,18 @@ from oneleader.modelcheck.proof.recovery.schedule import (
 )
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
+from oneleader.spec import protocol as ir
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import (
-    Apply,
-    Comprehension,
-    Connective,
-    Expression,
-    LeaderQuantification,
-    Logical,
-    MessageQuantification,
-    Property,
-    Quantification,
-    Quantifier,
-)
 from oneleader.spec.source import NOWHERE
 
 Side = tuple[int, ...] | None
 """The numbers of the survivors. For any number of nodes, it is None: the goal says who survives."""
 
-GREATEST_TOKEN = apply("greatest-token", NUMBER)
+GREATEST_TOKEN = logic.apply("greatest-token", logic.NUMBER)
 """The greatest token with which any process has ever led, or -1 if none has."""
 
 
-def find_claim(setting: Setting, goal: str) -> Property | None:
+def find_claim(setting: Setting, goal: str) -> ir.Property | None:
     """Return the `recovers` property with this name, or None for an election goal.
 
     Raises:
@@ -127,12 +98,12 @@ class RecoveryObligation:
         self.rounds = SymbolicRounds(setting, self._survives) if side is None else _build_fixed_rounds(setting, side)
         if self.claim is not None:
             formula = self._encode_claim(self.claim, self.rounds.before)
-            if any(part.name == "led" or part.name.startswith("sent/") for part in subterms(formula)):
+            if any(part.name == "led" or part.name.startswith("sent/") for part in logic.subterms(formula)):
                 raise UnprovableError("a goal that mentions messages or earlier leaders")
-        self._successes: dict[tuple[Schedule, Term], Term] = {}
+        self._successes: dict[tuple[Schedule, logic.Term], logic.Term] = {}
         self._facts = list(self._encode_facts(setting, invariant))
 
-    def write(self, strategy: Strategy, values: Sequence[Term] = ()) -> str:
+    def write(self, strategy: Strategy, values: Sequence[logic.Term] = ()) -> str:
         """Return an SMT-LIB query that is unsatisfiable only if the strategy succeeds from every state.
 
         The query also asks for `values` in a counterexample.
@@ -148,15 +119,17 @@ class RecoveryObligation:
         if len(coordinators) == 1 and self.rounds.setting.protocol.leader is not None:
             # Some survivor has the greatest token. At a fixed size, symmetry lets us call it the first one.
             greatest = self._token(coordinators[0])
-            facts.append(self.rounds.all_survivors(lambda p: at_most(self._token(p), greatest)))
-        failures = [negation(self._succeeds(schedule, c)) for schedule in strategy.schedules for c in coordinators]
+            facts.append(self.rounds.all_survivors(lambda p: logic.at_most(self._token(p), greatest)))
+        failures = [
+            logic.negation(self._succeeds(schedule, c)) for schedule in strategy.schedules for c in coordinators
+        ]
         if self.side is None:
             is_alone = self.claim is not None and self.claim.one_is_enough
             facts.append(self._survives(coordinators[0]))
             if not is_alone:
                 facts.append(encode_is_quorum(self.rounds.setting, Members(self._kind.name, self._survives)))
-            if (token := self._token(coordinators[0])).sort == NUMBER:
-                facts.append(at_most(number(0), token))
+            if (token := self._token(coordinators[0])).sort == logic.NUMBER:
+                facts.append(logic.at_most(logic.number(0), token))
             failures += self.rounds.definitions
             formulas = ground(self._kind.name, facts, failures, None if is_alone else self._survives)
         else:
@@ -171,26 +144,26 @@ class RecoveryObligation:
         return side if strategy.any_coordinator or self._kind.ordered else side[:1]
 
     @property
-    def _any_coordinator(self) -> Term:
-        return apply("coordinator", self.rounds.sort)
+    def _any_coordinator(self) -> logic.Term:
+        return logic.apply("coordinator", self.rounds.sort)
 
-    def _survives(self, process: Term) -> Term:
+    def _survives(self, process: logic.Term) -> logic.Term:
         if self.side is not None:
             return self.rounds.survives(process)
         if self.claim is not None and self.claim.quorum_of is None:
-            return TRUE
+            return logic.TRUE
         if self.claim is not None and self.claim.one_is_enough:
-            return equal(process, self._any_coordinator)
-        return apply("survives", BOOL, process)
+            return logic.equal(process, self._any_coordinator)
+        return logic.apply("survives", logic.BOOL, process)
 
-    def _token(self, process: Term) -> Term:
+    def _token(self, process: logic.Term) -> logic.Term:
         if self.rounds.setting.protocol.leader is None:
-            return number(0)
+            return logic.number(0)
         return encode_leadership(self.rounds.setting, self.rounds.before, process)[1]
 
-    def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[Term]:
+    def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[logic.Term]:
         """Yield what is known about the state in which a schedule starts."""
-        before, last_leader = base_view(setting), apply("last-leader", self.rounds.sort)
+        before, last_leader = base_view(setting), logic.apply("last-leader", self.rounds.sort)
         for claim in invariant:
             yield from _encode_clauses(setting, claim, last_leader)
         if setting.crashes:
@@ -199,10 +172,12 @@ class RecoveryObligation:
         if self.claim is not None and self.claim.quorum_is_own and len(self.side or ()) < len(self._processes):
             yield self._encode_own_quorums(setting)
         if setting.protocol.leader is not None:
-            yield disjunction((equal(GREATEST_TOKEN, number(-1)), before("led", (last_leader, GREATEST_TOKEN))))
-            yield negation(self._has_leader(self.rounds.start, is_new=True))
+            yield logic.disjunction(
+                (logic.equal(GREATEST_TOKEN, logic.number(-1)), before("led", (last_leader, GREATEST_TOKEN)))
+            )
+            yield logic.negation(self._has_leader(self.rounds.start, is_new=True))
 
-    def _encode_own_quorums(self, setting: Setting) -> Term:
+    def _encode_own_quorums(self, setting: Setting) -> logic.Term:
         """Return the condition that every survivor regards the survivors as a quorum."""
         quorum = find_local_quorum(setting.protocol)
         assert quorum is not None
@@ -210,17 +185,19 @@ class RecoveryObligation:
         before = base_view(setting)
         return self.rounds.all_survivors(lambda p: encode_condition(quorum.body, Scope(setting, before, p, argument)))
 
-    def _has_leader(self, view: View, *, is_new: bool) -> Term:
+    def _has_leader(self, view: View, *, is_new: bool) -> logic.Term:
         return self.rounds.some_survivor(lambda p: self._leads(view, p, is_new=is_new))
 
-    def _leads(self, view: View, process: Term, *, is_new: bool) -> Term:
+    def _leads(self, view: View, process: logic.Term, *, is_new: bool) -> logic.Term:
         is_leader, token = encode_leadership(self.rounds.setting, view, process)
-        return conjunction((is_leader, less(GREATEST_TOKEN, token) if is_new else equal(token, GREATEST_TOKEN)))
+        return logic.conjunction(
+            (is_leader, logic.less(GREATEST_TOKEN, token) if is_new else logic.equal(token, GREATEST_TOKEN))
+        )
 
-    def _encode_claim(self, claim: Property, view: View) -> Term:
+    def _encode_claim(self, claim: ir.Property, view: View) -> logic.Term:
         return claim_from_expression(self.rounds.setting, claim.name, claim.expression, claim.about).holds(view)
 
-    def _succeeds(self, schedule: Schedule, coordinator: Term) -> Term:
+    def _succeeds(self, schedule: Schedule, coordinator: logic.Term) -> logic.Term:
         """Return the condition that the goal holds after some prefix of a schedule."""
         if self.side is None:  # Each encoding has its own bound variables, which determine the text of the query.
             return self._encode_success(schedule, coordinator)
@@ -228,33 +205,37 @@ class RecoveryObligation:
             self._successes[schedule, coordinator] = self._encode_success(schedule, coordinator)
         return self._successes[schedule, coordinator]
 
-    def _encode_success(self, schedule: Schedule, coordinator: Term) -> Term:
+    def _encode_success(self, schedule: Schedule, coordinator: logic.Term) -> logic.Term:
         views = [self.rounds.run(schedule[:length], coordinator) for length in range(len(schedule) + 1)]
         if self.claim is not None:
             goals = [self._encode_claim(self.claim, view) for view in views]
             if self.side is None:
                 goals = [goals[0], *(_choose_witness(goal, coordinator) for goal in goals)]
-            return disjunction(goals)
+            return logic.disjunction(goals)
         if self.side is None:
             goals = [self._leads(view, coordinator, is_new=True) for view in views]
         else:
             goals = [self._has_leader(view, is_new=True) for view in views]
-        accepts_old_leader = truth(self.goal == CAN_ELECT_OR_HAS_LEADER)
-        return disjunction((*goals, conjunction((accepts_old_leader, self._has_leader(views[0], is_new=False)))))
+        accepts_old_leader = logic.truth(self.goal == CAN_ELECT_OR_HAS_LEADER)
+        return logic.disjunction(
+            (*goals, logic.conjunction((accepts_old_leader, self._has_leader(views[0], is_new=False))))
+        )
 
 
 @lru_cache(maxsize=8)
 def _build_fixed_rounds(setting: Setting, side: tuple[int, ...]) -> SymbolicRounds:
     """Return the same rounds for all goals with these survivors, because their schedules have common prefixes."""
     survivors = [setting.processes[setting.protocol.kinds[0].name][index] for index in side]
-    return SymbolicRounds(setting, lambda process: disjunction(equal(process, survivor) for survivor in survivors))
+    return SymbolicRounds(
+        setting, lambda process: logic.disjunction(logic.equal(process, survivor) for survivor in survivors)
+    )
 
 
-_clauses_by_claim: WeakKeyDictionary[Claim, tuple[Term, ...]] = WeakKeyDictionary()
+_clauses_by_claim: WeakKeyDictionary[Claim, tuple[logic.Term, ...]] = WeakKeyDictionary()
 """A claim belongs to one setting, so all goals and groups of survivors can share its clauses."""
 
 
-def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[Term, ...]:
+def _encode_clauses(setting: Setting, claim: Claim, last_leader: logic.Term) -> tuple[logic.Term, ...]:
     """Return the clauses that do not mention messages, with those about past leaders applied to the last one."""
     if _mentions_messages_throughout(claim.expression):
         return ()  # Expanding it for every pair of links can take a minute, and none of its clauses would remain.
@@ -264,42 +245,46 @@ def _encode_clauses(setting: Setting, claim: Claim, last_leader: Term) -> tuple[
         _clauses_by_claim[claim] = tuple(
             fact
             for fact in (_instantiate_history(clause, last_leader) for clause in clauses)
-            if not any(part.name.startswith("sent/") or _is_number_variable(part) for part in subterms(fact))
+            if not any(part.name.startswith("sent/") or _is_number_variable(part) for part in logic.subterms(fact))
         )
     return _clauses_by_claim[claim]
 
 
-def _mentions_messages_throughout(expression: Expression | None) -> bool:
+def _mentions_messages_throughout(expression: ir.Expression | None) -> bool:
     """Return whether a condition is a quantification over messages, or a quorum of processes that satisfy one.
 
     It may follow universal quantifiers and premises, or be an alternative to the process itself.
     """
     match expression:
-        case Quantification(Quantifier.FORALL, _, _, body) | LeaderQuantification(Quantifier.FORALL, _, _, body):
+        case ir.Quantification(ir.Quantifier.FORALL, _, _, body) | ir.LeaderQuantification(
+            ir.Quantifier.FORALL, _, _, body
+        ):
             return _mentions_messages_throughout(body)
-        case Logical(Connective.IMPLIES | Connective.OR, _, body) | Apply(_, _, (Comprehension(_, _, body),)):
+        case ir.Logical(ir.Connective.IMPLIES | ir.Connective.OR, _, body) | ir.Apply(
+            _, _, (ir.Comprehension(_, _, body),)
+        ):
             return _mentions_messages_throughout(body)
         case _:
-            return isinstance(expression, MessageQuantification)
+            return isinstance(expression, ir.MessageQuantification)
 
 
-def _is_number_variable(term: Term) -> bool:
-    return term.operator == "variable" and term.sort == NUMBER
+def _is_number_variable(term: logic.Term) -> bool:
+    return term.operator == "variable" and term.sort == logic.NUMBER
 
 
-def _instantiate_history(clause: Term, last_leader: Term) -> Term:
+def _instantiate_history(clause: logic.Term, last_leader: logic.Term) -> logic.Term:
     """Instantiate a clause of the form `forall p, t: ... led(p, t) ...` with the last leader and its token."""
     if clause.operator != "forall":
         return clause
     *variables, body = clause.arguments
-    records = [part for part in subterms(body) if part.name == "led" and part.arguments[1] in variables]
+    records = [part for part in logic.subterms(body) if part.name == "led" and part.arguments[1] in variables]
     values = {record.arguments[1]: GREATEST_TOKEN for record in records}
     values |= {record.arguments[0]: last_leader for record in records if record.arguments[0] in variables}
-    return for_all(variables, substitute(body, values))
+    return logic.for_all(variables, logic.substitute(body, values))
 
 
-def _choose_witness(goal: Term, coordinator: Term) -> Term:
+def _choose_witness(goal: logic.Term, coordinator: logic.Term) -> logic.Term:
     """Strengthen a goal of the form `exists n: ...` by requiring that the coordinator is that node."""
     if goal.operator != "exists" or goal.arguments[0].sort != coordinator.sort:
         return goal
-    return exists(goal.arguments[1:-1], substitute(goal.arguments[-1], {goal.arguments[0]: coordinator}))
+    return logic.exists(goal.arguments[1:-1], logic.substitute(goal.arguments[-1], {goal.arguments[0]: coordinator}))

@@ -5,25 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import assert_never
 
-from oneleader.spec.protocol import (
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    For,
-    If,
-    Let,
-    Pass,
-    Procedure,
-    Protocol,
-    Reset,
-    Send,
-    Statement,
-    Stop,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 
 Lines = Mapping[int, frozenset[int]]
@@ -47,30 +30,30 @@ def find_executed_lines(known: Lines, taken: Iterable[int]) -> tuple[int, ...]:
 
 
 def _collect_block(
-    head: int, body: tuple[Statement, ...], procedures: Mapping[str, Procedure], by_point: dict[int, set[int]]
+    head: int, body: tuple[ir.Statement, ...], procedures: Mapping[str, ir.Procedure], by_point: dict[int, set[int]]
 ) -> set[int]:
     """Return the header line and the lines of a body. Nested branches are recorded under their own points."""
     return {head, *_collect_body(body, procedures, by_point)}
 
 
 def _collect_body(
-    body: tuple[Statement, ...], procedures: Mapping[str, Procedure], by_point: dict[int, set[int]]
+    body: tuple[ir.Statement, ...], procedures: Mapping[str, ir.Procedure], by_point: dict[int, set[int]]
 ) -> Iterator[int]:
     for statement in body:
         match statement:
-            case If():
+            case ir.If():
                 for arm in statement.arms:
                     lines = _collect_block(arm.span.line, arm.body, procedures, by_point)
                     by_point.setdefault(arm.point, set()).update(lines)
-            case For():
+            case ir.For():
                 yield statement.span.line
                 yield from _collect_body(statement.body, procedures, by_point)
-            case Call():
+            case ir.Call():
                 yield statement.span.line
                 procedure = procedures[statement.procedure]
                 yield from _collect_block(procedure.span.line, procedure.body, procedures, by_point)
-            case (Assign() | Send() | Broadcast() | Reset() | Stop() | Let()) | (
-                Pass() | Assert() | Unreachable() | Wait() | Choose()
+            case (ir.Assign() | ir.Send() | ir.Broadcast() | ir.Reset() | ir.Stop() | ir.Let()) | (
+                ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose()
             ):
                 yield from _span_lines(statement.span)
             case _:

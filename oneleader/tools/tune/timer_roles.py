@@ -5,17 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Assign,
-    Broadcast,
-    Call,
-    Handler,
-    OnTimeout,
-    Protocol,
-    Send,
-    Statement,
-)
+from oneleader.spec.protocol import Protocol
 
 
 class TimerRolesError(Exception):
@@ -57,7 +49,7 @@ def infer_timer_roles(protocol: Protocol, election: str | None = None, heartbeat
     changing = [
         name
         for name in timers
-        if any(_contains_statement(protocol, handler, Assign) for handler in _list_handlers(protocol, name))
+        if any(_contains_statement(protocol, handler, ir.Assign) for handler in _list_handlers(protocol, name))
     ]
     elector, why = election, "it was set by --election-timer"
     if elector is None:
@@ -82,7 +74,9 @@ def infer_timer_roles(protocol: Protocol, election: str | None = None, heartbeat
         name
         for name in timers
         if name not in (*changing, elector)
-        and any(_contains_statement(protocol, handler, Send, Broadcast) for handler in _list_handlers(protocol, name))
+        and any(
+            _contains_statement(protocol, handler, ir.Send, ir.Broadcast) for handler in _list_handlers(protocol, name)
+        )
     ]
     if not sending:
         return Roles(elector, None, f"{why}; there is no heartbeat, because no other timer just sends messages")
@@ -99,21 +93,21 @@ def _require_single(names: Sequence[str], option: str, timers: Sequence[str], ro
     return names[0]
 
 
-def _list_handlers(protocol: Protocol, timer: str) -> list[Handler]:
+def _list_handlers(protocol: Protocol, timer: str) -> list[ir.Handler]:
     return [
         handler
         for handler in protocol.handlers
-        if isinstance(handler.event, OnTimeout) and handler.event.timer == timer
+        if isinstance(handler.event, ir.OnTimeout) and handler.event.timer == timer
     ]
 
 
-def _contains_statement(protocol: Protocol, handler: Handler, *types: type[Statement]) -> bool:
+def _contains_statement(protocol: Protocol, handler: ir.Handler, *types: type[ir.Statement]) -> bool:
     return any(isinstance(node, types) for node in _walk_body(protocol, handler.body))
 
 
-def _walk_body(protocol: Protocol, body: tuple[Statement, ...]) -> Iterator[object]:
+def _walk_body(protocol: Protocol, body: tuple[ir.Statement, ...]) -> Iterator[object]:
     """Yield all syntax nodes of a body and of the procedures that it calls. Procedures cannot be recursive."""
     for node in walk_nodes(body):
         yield node
-        if isinstance(node, Call):
+        if isinstance(node, ir.Call):
             yield from _walk_body(protocol, protocol.procedure(node.procedure).body)

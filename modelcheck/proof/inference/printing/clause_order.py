@@ -12,20 +12,10 @@ from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.inference.atom import Atom
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Constant,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Member,
-    MessageQuantification,
-    Not,
-)
+from oneleader.spec import protocol as ir
 from oneleader.spec.types import EnumType, OptionType, ProcessType, is_number
 
-Pair = tuple[Local, Local]
+Pair = tuple[ir.Local, ir.Local]
 """Two variables that stand for distinct processes."""
 
 
@@ -44,26 +34,28 @@ class ArrangedClause:
             clause states that the last item of `opened` cannot exist.
     """
 
-    used: tuple[Local, ...]
+    used: tuple[ir.Local, ...]
     opened: tuple[Atom, ...]
     apart: tuple[Pair, ...]
-    given: tuple[tuple[Local, Expression], ...]
-    supposed: tuple[Expression, ...]
-    concluded: tuple[Expression, ...]
+    given: tuple[tuple[ir.Local, ir.Expression], ...]
+    supposed: tuple[ir.Expression, ...]
+    concluded: tuple[ir.Expression, ...]
     same: Pair | None
 
 
 def arrange_clause(candidate: Candidate) -> ArrangedClause:
     atoms = [atom for atom, sign in candidate.parts if not sign]
-    opened = [atom for atom in atoms if atom.carried is not None or isinstance(atom.expression, LeaderQuantification)]
+    opened = [
+        atom for atom in atoms if atom.carried is not None or isinstance(atom.expression, ir.LeaderQuantification)
+    ]
     opened.sort(key=lambda atom: atom.carried is None)
     parts = [
         atom.expression if sign else negate_condition(atom.expression)
         for atom, sign in candidate.parts
-        if sign or (atom.carried is None and not isinstance(atom.expression, LeaderQuantification))
+        if sign or (atom.carried is None and not isinstance(atom.expression, ir.LeaderQuantification))
     ]
     bound = {local for atom in opened for local in atom.variables}
-    given: dict[Local, Expression] = {}
+    given: dict[ir.Local, ir.Expression] = {}
     rest = []
     for part in parts:
         if (equation := _match_abbreviation(part, {*bound, *given})) is None:
@@ -80,31 +72,31 @@ def arrange_clause(candidate: Candidate) -> ArrangedClause:
     return ArrangedClause(candidate.used, tuple(opened), tuple(pairs), numbers, tuple(supposed), tuple(concluded), same)
 
 
-def negate_condition(expression: Expression) -> Expression:
+def negate_condition(expression: ir.Expression) -> ir.Expression:
     """Negate an expression, in positive form where possible."""
     match expression:
-        case Compare(
-            Comparison.EQUAL | Comparison.DIFFERENT as comparison, left, Constant(value, EnumType(values))
+        case ir.Compare(
+            ir.Comparison.EQUAL | ir.Comparison.DIFFERENT as comparison, left, ir.Constant(value, EnumType(values))
         ) if len(values) == 2:
             other = next(name for name in values if name != value)
-            return Compare(comparison, left, Constant(other, EnumType(values)))
-        case Compare(Comparison.EQUAL, left, right):
-            return Compare(Comparison.DIFFERENT, left, right)
-        case Compare(Comparison.DIFFERENT, left, right):
-            return Compare(Comparison.EQUAL, left, right)
-        case Compare(Comparison.LESS, left, right):
-            return Compare(Comparison.LESS_EQUAL, right, left)
-        case Compare(Comparison.LESS_EQUAL, left, right):
-            return Compare(Comparison.LESS, right, left)
-        case Not(operand):
+            return ir.Compare(comparison, left, ir.Constant(other, EnumType(values)))
+        case ir.Compare(ir.Comparison.EQUAL, left, right):
+            return ir.Compare(ir.Comparison.DIFFERENT, left, right)
+        case ir.Compare(ir.Comparison.DIFFERENT, left, right):
+            return ir.Compare(ir.Comparison.EQUAL, left, right)
+        case ir.Compare(ir.Comparison.LESS, left, right):
+            return ir.Compare(ir.Comparison.LESS_EQUAL, right, left)
+        case ir.Compare(ir.Comparison.LESS_EQUAL, left, right):
+            return ir.Compare(ir.Comparison.LESS, right, left)
+        case ir.Not(operand):
             return operand
         case _:
-            return Not(expression)
+            return ir.Not(expression)
 
 
-def _merge_comparisons(parts: list[Expression]) -> list[Expression]:
+def _merge_comparisons(parts: list[ir.Expression]) -> list[ir.Expression]:
     """Merge comparisons in a disjunction, such as `a < b or a == b` into `a <= b`."""
-    merged: list[Expression] = []
+    merged: list[ir.Expression] = []
     for part in parts:
         for index, other in enumerate(merged):
             if (both := _merge_pair(other, part)) is not None:
@@ -115,27 +107,27 @@ def _merge_comparisons(parts: list[Expression]) -> list[Expression]:
     return merged
 
 
-def _merge_pair(first: Expression, other: Expression) -> Expression | None:
+def _merge_pair(first: ir.Expression, other: ir.Expression) -> ir.Expression | None:
     match first, other:
-        case Compare(Comparison.LESS, a, b), Compare(Comparison.EQUAL, c, d) if (c, d) in ((a, b), (b, a)):
-            return Compare(Comparison.LESS_EQUAL, a, b)
-        case Compare(Comparison.EQUAL), Compare(Comparison.LESS):
+        case ir.Compare(ir.Comparison.LESS, a, b), ir.Compare(ir.Comparison.EQUAL, c, d) if (c, d) in ((a, b), (b, a)):
+            return ir.Compare(ir.Comparison.LESS_EQUAL, a, b)
+        case ir.Compare(ir.Comparison.EQUAL), ir.Compare(ir.Comparison.LESS):
             return _merge_pair(other, first)
-        case Compare(Comparison.LESS, a, b), Compare(Comparison.LESS, c, d) if (c, d) == (b, a):
-            return Compare(Comparison.DIFFERENT, a, b)
+        case ir.Compare(ir.Comparison.LESS, a, b), ir.Compare(ir.Comparison.LESS, c, d) if (c, d) == (b, a):
+            return ir.Compare(ir.Comparison.DIFFERENT, a, b)
     return None
 
 
-def _split_sides(parts: list[Expression]) -> tuple[list[Expression], list[Expression]]:
+def _split_sides(parts: list[ir.Expression]) -> tuple[list[ir.Expression], list[ir.Expression]]:
     """Split literals into conclusions and negated premises. Existential literals are always conclusions."""
-    following: list[Expression] = [
-        part for part in parts if isinstance(part, MessageQuantification | LeaderQuantification)
+    following: list[ir.Expression] = [
+        part for part in parts if isinstance(part, ir.MessageQuantification | ir.LeaderQuantification)
     ]
     others = [part for part in parts if part not in following]
     if following or not others:
         return following, others
 
-    def cost(part: Expression) -> tuple[int, int]:
+    def cost(part: ir.Expression) -> tuple[int, int]:
         left = sum(_score_negativity(negate_condition(literal)) for literal in others if literal is not part)
         return left + _score_negativity(part), _rank_conclusion(part)
 
@@ -143,33 +135,33 @@ def _split_sides(parts: list[Expression]) -> tuple[list[Expression], list[Expres
     return [best], [part for part in others if part is not best]
 
 
-def _score_negativity(expression: Expression) -> int:
+def _score_negativity(expression: ir.Expression) -> int:
     """Score how negative a condition reads. Lower scores read better."""
     match expression:
-        case Compare(Comparison.DIFFERENT, _, Constant(None, _)):
+        case ir.Compare(ir.Comparison.DIFFERENT, _, ir.Constant(None, _)):
             return 0
-        case Compare(Comparison.DIFFERENT, _, Constant(_, EnumType())):
+        case ir.Compare(ir.Comparison.DIFFERENT, _, ir.Constant(_, EnumType())):
             return 1
-        case Compare(Comparison.DIFFERENT) | Not():
+        case ir.Compare(ir.Comparison.DIFFERENT) | ir.Not():
             return 2
         case _:
             return 0
 
 
-def _rank_conclusion(expression: Expression) -> int:
+def _rank_conclusion(expression: ir.Expression) -> int:
     """Rank a condition as a conclusion. Lower ranks read better."""
     match expression:
-        case Compare(_, left, right) if is_number(left.type) or is_number(right.type):
+        case ir.Compare(_, left, right) if is_number(left.type) or is_number(right.type):
             return 0
-        case Compare(_, left, _) if isinstance(left.type, OptionType | ProcessType):
+        case ir.Compare(_, left, _) if isinstance(left.type, OptionType | ProcessType):
             return 1
-        case Member() | Not(Member()):
+        case ir.Member() | ir.Not(ir.Member()):
             return 2
         case _:
             return 3
 
 
-def _iter_process_pairs(used: tuple[Local, ...]) -> Iterator[Pair]:
+def _iter_process_pairs(used: tuple[ir.Local, ...]) -> Iterator[Pair]:
     for index, first in enumerate(used):
         for other in used[index + 1 :]:
             if isinstance(first.type, ProcessType) and first.type == other.type:
@@ -191,34 +183,36 @@ def _choose_equal_pair(pairs: list[Pair], opened: list[Atom]) -> Pair | None:
 
 
 def _omit_implied_distinctness(
-    pairs: list[Pair], supposed: list[Expression], concluded: list[Expression]
-) -> tuple[list[Pair], list[Expression], list[Expression]]:
+    pairs: list[Pair], supposed: list[ir.Expression], concluded: list[ir.Expression]
+) -> tuple[list[Pair], list[ir.Expression], list[ir.Expression]]:
     """Omit the premise that two processes differ if a premise `a < b` or a conclusion `a <= b` makes it redundant."""
     remaining = []
     for pair in pairs:
         is_redundant = False
         for index, premise in enumerate(supposed):
-            if isinstance(premise, Compare) and _orders_pair(premise, pair):
-                supposed[index] = Compare(Comparison.LESS, premise.left, premise.right)
+            if isinstance(premise, ir.Compare) and _orders_pair(premise, pair):
+                supposed[index] = ir.Compare(ir.Comparison.LESS, premise.left, premise.right)
                 is_redundant = True
         for index, follows in enumerate(concluded):
-            if isinstance(follows, Compare) and _orders_pair(follows, pair) and len(concluded) == 1:
-                concluded[index] = Compare(Comparison.LESS_EQUAL, follows.left, follows.right)
+            if isinstance(follows, ir.Compare) and _orders_pair(follows, pair) and len(concluded) == 1:
+                concluded[index] = ir.Compare(ir.Comparison.LESS_EQUAL, follows.left, follows.right)
                 is_redundant = True
         if not is_redundant:
             remaining.append(pair)
     return remaining, supposed, concluded
 
 
-def _orders_pair(compare: Compare, pair: Pair) -> bool:
+def _orders_pair(compare: ir.Compare, pair: Pair) -> bool:
     """Return whether `compare` orders exactly the processes in `pair`."""
-    ordered = compare.comparison in (Comparison.LESS, Comparison.LESS_EQUAL)
+    ordered = compare.comparison in (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
     return ordered and {compare.left, compare.right} == set(pair)
 
 
-def _match_abbreviation(part: Expression, bound: set[Local]) -> tuple[Local, Expression] | None:
+def _match_abbreviation(part: ir.Expression, bound: set[ir.Local]) -> tuple[ir.Local, ir.Expression] | None:
     """Return the unbound number and its value if `part` has the form `number != value`, or else None."""
     match part:
-        case Compare(Comparison.DIFFERENT, Local() as number, what) if is_number(number.type) and number not in bound:
+        case ir.Compare(ir.Comparison.DIFFERENT, ir.Local() as number, what) if (
+            is_number(number.type) and number not in bound
+        ):
             return number, what
     return None

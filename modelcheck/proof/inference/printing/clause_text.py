@@ -17,25 +17,10 @@ from oneleader.modelcheck.proof.inference.atom import (
 )
 from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause, arrange_clause, negate_condition
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Comprehension,
-    Connective,
-    Constant,
-    Everyone,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Logical,
-    MessageQuantification,
-    Not,
-    Protocol,
-    Quantification,
-    Quantifier,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL, NAT, OptionType, ProcessType, SetType, is_number
 
 
@@ -62,7 +47,7 @@ class _NameGenerator:
         raise AssertionError("no name is left")
 
 
-def candidate_to_expression(protocol: Protocol, candidate: Candidate) -> Expression:
+def candidate_to_expression(protocol: Protocol, candidate: Candidate) -> ir.Expression:
     """Convert a clause to a closed expression, in which premises about messages and past leaders become quantifiers."""
     return ClauseWriter(protocol).whole(arrange_clause(candidate))
 
@@ -73,72 +58,76 @@ class ClauseWriter:
     def __init__(self, protocol: Protocol) -> None:
         self.protocol = protocol
         self.names = _NameGenerator(protocol)
-        self.known: dict[Local, Expression] = {}
+        self.known: dict[ir.Local, ir.Expression] = {}
         self.identity = -5000
-        self.matches: list[Expression] = []  # constraints on the quantified variables
+        self.matches: list[ir.Expression] = []  # constraints on the quantified variables
         self.binders: list[
-            Quantification | MessageQuantification | LeaderQuantification
+            ir.Quantification | ir.MessageQuantification | ir.LeaderQuantification
         ] = []  # each with `true` as a placeholder body
 
-    def local(self, wanted: str, of: Any) -> Local:
+    def local(self, wanted: str, of: Any) -> ir.Local:
         self.identity -= 1
-        return Local(self.identity, self.names.fresh(wanted), of)
+        return ir.Local(self.identity, self.names.fresh(wanted), of)
 
-    def whole(self, clause: ArrangedClause) -> Expression:
-        true = Constant(True, BOOL)
+    def whole(self, clause: ArrangedClause) -> ir.Expression:
+        true = ir.Constant(True, BOOL)
         for atom in clause.opened:
             self.open(atom)
         for variable in clause.used:
             if isinstance(variable.type, ProcessType) and variable not in self.known:
                 bound = self.local(get_process_kind(variable), variable.type)
                 self.known[variable] = bound
-                self.binders.append(Quantification(Quantifier.FORALL, bound, Everyone(SetType(variable.type)), true))
+                self.binders.append(
+                    ir.Quantification(ir.Quantifier.FORALL, bound, ir.Everyone(SetType(variable.type)), true)
+                )
         for number, value in clause.given:
             self.known[number] = substitute_locals(value, self.known)
         self.matches = [substitute_locals(item, self.known) for item in self.matches]
         concluded = self.concluded(clause)
-        apart = [Compare(Comparison.DIFFERENT, self.known[item], self.known[other]) for item, other in clause.apart]
+        apart = [
+            ir.Compare(ir.Comparison.DIFFERENT, self.known[item], self.known[other]) for item, other in clause.apart
+        ]
         supposed = [*self.matches, *apart, *(self.renamed(item) for item in clause.supposed)]
-        body = Logical(Connective.IMPLIES, conjoin_expressions(supposed), concluded) if supposed else concluded
+        body = ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(supposed), concluded) if supposed else concluded
         for binder in reversed(self.binders):
             body = replace(binder, body=body)
         return body
 
-    def concluded(self, clause: ArrangedClause) -> Expression:
+    def concluded(self, clause: ArrangedClause) -> ir.Expression:
         if clause.concluded:
             return disjoin_expressions([self.renamed(item) for item in clause.concluded])
         if clause.same is not None:
             item, other = clause.same
             return equality(self.known[item], self.known[other])
         if not self.matches:
-            return Constant(False, BOOL)
+            return ir.Constant(False, BOOL)
         # The last opened item cannot exist, so negate one of its constraints, preferably one on a number.
-        numbers = [item for item in self.matches if isinstance(item, Compare) and is_number(item.left.type)]
+        numbers = [item for item in self.matches if isinstance(item, ir.Compare) and is_number(item.left.type)]
         last = (numbers or self.matches)[-1]
         self.matches.remove(last)
         return negate_condition(last)
 
-    def match(self, made: Local, filling: Filling) -> None:
+    def match(self, made: ir.Local, filling: Filling) -> None:
         """Constrain a message field to match `filling`. The first field in which a variable occurs binds it."""
         match filling:
             case None:
                 pass
-            case Constant(bool() as value, _):
-                self.matches.append(made if value else Not(made))
-            case Local() if filling not in self.known and not isinstance(made.type, OptionType):
+            case ir.Constant(bool() as value, _):
+                self.matches.append(made if value else ir.Not(made))
+            case ir.Local() if filling not in self.known and not isinstance(made.type, OptionType):
                 self.known[filling] = made
             case _:
                 self.matches.append(equality(made, filling))
 
     def open(self, atom: Atom) -> None:
-        true = Constant(True, BOOL)
+        true = ir.Constant(True, BOOL)
         carried = atom.carried
         if carried is None:
             who, number = atom.variables
             process, token = self.local(get_process_kind(who), who.type), self.local("t", NAT)
             self.match(process, who)
             self.match(token, number)
-            self.binders.append(LeaderQuantification(Quantifier.FORALL, process, token, true))
+            self.binders.append(ir.LeaderQuantification(ir.Quantifier.FORALL, process, token, true))
             return
         message = self.protocol.message(carried.message)
         parameters = self.parameters(message.name)
@@ -153,12 +142,12 @@ class ClauseWriter:
             later = (carried.later[0], self.parameters(carried.later[0]))
             for parameter, filling in zip(later[1], carried.later[1], strict=True):
                 self.match(parameter, filling)
-        binder = MessageQuantification(
-            Quantifier.FORALL, message.name, parameters, sender, receiver, true, later, is_beside=carried.is_beside
+        binder = ir.MessageQuantification(
+            ir.Quantifier.FORALL, message.name, parameters, sender, receiver, true, later, is_beside=carried.is_beside
         )
         self.binders.append(binder)
 
-    def parameters(self, name: str) -> tuple[Local, ...]:
+    def parameters(self, name: str) -> tuple[ir.Local, ...]:
         """Return new variables for the fields of a message. The parts of a record or list are named after it."""
         message = self.protocol.message(name)
         wholes: dict[str, str] = {}
@@ -171,31 +160,31 @@ class ClauseWriter:
                 wholes[part.of] = self.names.fresh(part.of)
             self.identity -= 1
             whole = wholes[part.of]
-            variables.append(Local(self.identity, whole + parameter.removeprefix(part.of), of, part_of=whole))
+            variables.append(ir.Local(self.identity, whole + parameter.removeprefix(part.of), of, part_of=whole))
         return tuple(variables)
 
-    def renamed(self, expression: Expression) -> Expression:
+    def renamed(self, expression: ir.Expression) -> ir.Expression:
         """Return the expression with fresh names for the variables that it binds."""
-        names: dict[Local, Expression] = dict(self.known)
+        names: dict[ir.Local, ir.Expression] = dict(self.known)
         for part in walk_nodes(expression):
-            bound: list[Local] = []
+            bound: list[ir.Local] = []
             match part:
-                case MessageQuantification():
+                case ir.MessageQuantification():
                     for message, parameters in filter(None, ((part.message, part.parameters), part.later)):
                         if self.protocol.message(message).parts and not names.keys() >= set(parameters):
                             names |= zip(parameters, self.parameters(message), strict=True)
                     bound = [*part.parameters, part.sender, part.receiver, *(part.later[1] if part.later else ())]
-                case LeaderQuantification():
+                case ir.LeaderQuantification():
                     bound = [part.process, part.token]
-                case Quantification() | Comprehension():
+                case ir.Quantification() | ir.Comprehension():
                     bound = [part.variable]
             names |= {local: self.local(_suggest_name(local), local.type) for local in bound if local not in names}
         result = substitute_locals(expression, names)
-        assert isinstance(result, Expression)
+        assert isinstance(result, ir.Expression)
         return result
 
 
-def _suggest_name(local: Local) -> str:
+def _suggest_name(local: ir.Local) -> str:
     return (
         get_process_kind(local) if isinstance(local.type, ProcessType) else "t" if is_number(local.type) else local.name
     )

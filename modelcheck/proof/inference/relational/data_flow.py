@@ -8,42 +8,9 @@ from functools import lru_cache
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.atom import substitute_locals
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Assert,
-    Assign,
-    Broadcast,
-    Call,
-    Choose,
-    Compare,
-    Comprehension,
-    Connective,
-    Expression,
-    For,
-    Handler,
-    If,
-    IsArmed,
-    Let,
-    Local,
-    Logical,
-    Member,
-    Not,
-    OnMessage,
-    Pass,
-    Protocol,
-    Quantification,
-    Read,
-    Reset,
-    Self,
-    Send,
-    Size,
-    Statement,
-    Stop,
-    Subset,
-    Unreachable,
-    Wait,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import ProcessType, SetType
 
 
@@ -51,13 +18,13 @@ from oneleader.spec.types import ProcessType, SetType
 class Effect:
     """A statement of a handler, with the conditions that are tested on the way to it, whatever their outcome."""
 
-    handler: Handler
-    statement: Assign | Send | Broadcast | Assert
-    tests: tuple[Expression, ...]
+    handler: ir.Handler
+    statement: ir.Assign | ir.Send | ir.Broadcast | ir.Assert
+    tests: tuple[ir.Expression, ...]
 
     @property
-    def trigger(self) -> OnMessage | None:
-        return self.handler.event if isinstance(self.handler.event, OnMessage) else None
+    def trigger(self) -> ir.OnMessage | None:
+        return self.handler.event if isinstance(self.handler.event, ir.OnMessage) else None
 
 
 @lru_cache(maxsize=4)
@@ -71,70 +38,70 @@ def list_effects(protocol: Protocol) -> tuple[Effect, ...]:
     return tuple(effects)
 
 
-def _have_same_trigger(first: Handler, second: Handler) -> bool:
-    if isinstance(first.event, OnMessage) and isinstance(second.event, OnMessage):
+def _have_same_trigger(first: ir.Handler, second: ir.Handler) -> bool:
+    if isinstance(first.event, ir.OnMessage) and isinstance(second.event, ir.OnMessage):
         return first.event.message == second.event.message
     return (first.kind, first.event) == (second.kind, second.event)
 
 
 def _iter_effects(
     protocol: Protocol,
-    handler: Handler,
-    body: tuple[Statement, ...],
-    outer_bindings: Mapping[Local, Expression],
-    tests: tuple[Expression, ...],
+    handler: ir.Handler,
+    body: tuple[ir.Statement, ...],
+    outer_bindings: Mapping[ir.Local, ir.Expression],
+    tests: tuple[ir.Expression, ...],
 ) -> Iterator[Effect]:
     bindings = dict(outer_bindings)
     for statement in body:
         match statement:
-            case Assign() | Send() | Broadcast() | Assert():
+            case ir.Assign() | ir.Send() | ir.Broadcast() | ir.Assert():
                 yield Effect(handler, substitute_locals(statement, bindings), tests)
-            case If(arms):
+            case ir.If(arms):
                 inner = tests
                 for arm in arms:
                     inner += () if arm.condition is None else (substitute_locals(arm.condition, bindings),)
                     yield from _iter_effects(protocol, handler, arm.body, bindings, inner)
-            case Let(local, value):
+            case ir.Let(local, value):
                 bindings[local] = substitute_locals(value, bindings)
-            case For(_, _, loop):
+            case ir.For(_, _, loop):
                 yield from _iter_effects(protocol, handler, loop, bindings, tests)
-            case Call(name, arguments):
+            case ir.Call(name, arguments):
                 procedure = protocol.procedure(name)
                 passed = dict(zip(procedure.parameters, substitute_locals(arguments, bindings), strict=True))
                 yield from _iter_effects(protocol, handler, procedure.body, passed, tests)
-            case Reset() | Stop() | Pass() | Unreachable() | Wait() | Choose():
+            case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:
                 assert_never(statement)
 
 
-def iter_conjuncts(condition: Expression) -> Iterator[Expression]:
-    if isinstance(condition, Logical) and condition.connective is Connective.AND:
+def iter_conjuncts(condition: ir.Expression) -> Iterator[ir.Expression]:
+    if isinstance(condition, ir.Logical) and condition.connective is ir.Connective.AND:
         yield from iter_conjuncts(condition.left)
         yield from iter_conjuncts(condition.right)
     else:
         yield condition
 
 
-def iter_atoms(condition: Expression) -> Iterator[Expression]:
+def iter_atoms(condition: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the operands of a condition's boolean connectives."""
-    if isinstance(condition, Logical):
+    if isinstance(condition, ir.Logical):
         yield from iter_atoms(condition.left)
         yield from iter_atoms(condition.right)
-    elif isinstance(condition, Not):
+    elif isinstance(condition, ir.Not):
         yield from iter_atoms(condition.operand)
     else:
         yield condition
 
 
-def find_free_locals(expression: Expression) -> set[Local]:
+def find_free_locals(expression: ir.Expression) -> set[ir.Local]:
     """Return the free variables of an expression in a handler."""
     parts = list(walk_nodes(expression))
-    bound = {part.variable for part in parts if isinstance(part, Comprehension | Quantification)}
-    return {part for part in parts if isinstance(part, Local)} - bound
+    bound = {part.variable for part in parts if isinstance(part, ir.Comprehension | ir.Quantification)}
+    return {part for part in parts if isinstance(part, ir.Local)} - bound
 
 
-def list_tested_atoms(protocol: Protocol, kind: str) -> list[Expression]:
+def list_tested_atoms(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return the atoms that the handlers and the leader condition of a process type test."""
     tests = [test for effect in list_effects(protocol) if effect.handler.kind == kind for test in effect.tests]
     if protocol.leader is not None and protocol.leader.kind == kind:
@@ -142,12 +109,12 @@ def list_tested_atoms(protocol: Protocol, kind: str) -> list[Expression]:
     return list(dict.fromkeys(atom for test in tests for atom in iter_atoms(test)))
 
 
-def list_state_conditions(protocol: Protocol, kind: str) -> list[Expression]:
+def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return conditions on `self` that comparisons of scalar variables cannot express.
 
     They are the spec's own tests of sets, whether a process belongs to its own sets, and whether its timers are armed.
     """
-    process, declared = Self(ProcessType(kind)), protocol.kind(kind)
+    process, declared = ir.Self(ProcessType(kind)), protocol.kind(kind)
     own_sets = [item for item in declared.variables if item.type == SetType(process.type)]
     tested = [
         atom
@@ -156,13 +123,13 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[Expression]:
     ]
     conditions = [
         *tested,
-        *(Member(process, Read(process, item.name, item.type)) for item in own_sets),
-        *(IsArmed(process, timer.name) for timer in declared.timers),
+        *(ir.Member(process, ir.Read(process, item.name, item.type)) for item in own_sets),
+        *(ir.IsArmed(process, timer.name) for timer in declared.timers),
     ]
     return list(dict.fromkeys(conditions))
 
 
-def _is_about_sets(atom: Expression) -> bool:
-    if isinstance(atom, Compare) and isinstance(atom.left.type, SetType):
+def _is_about_sets(atom: ir.Expression) -> bool:
+    if isinstance(atom, ir.Compare) and isinstance(atom.left.type, SetType):
         return True
-    return any(isinstance(part, Apply | Member | Subset | Size) for part in walk_nodes(atom))
+    return any(isinstance(part, ir.Apply | ir.Member | ir.Subset | ir.Size) for part in walk_nodes(atom))

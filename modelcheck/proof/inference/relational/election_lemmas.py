@@ -31,22 +31,9 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 )
 from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Assert,
-    Assign,
-    Broadcast,
-    Comprehension,
-    Connective,
-    Expression,
-    Local,
-    Logical,
-    Protocol,
-    Quantifier,
-    Read,
-    Send,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL
 
 VOTER_IDENTITY = -2700
@@ -61,9 +48,9 @@ class _Tally:
     """
 
     subject: Fact
-    premises: tuple[Expression, ...]
+    premises: tuple[ir.Expression, ...]
     vote: Fact
-    conditions: tuple[Expression, ...]
+    conditions: tuple[ir.Expression, ...]
 
 
 def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> Iterator[Lemma]:
@@ -72,19 +59,19 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
     counted = (item for item in inclusions if (item.subject.form, item.witness.form) == (Form.MEMBER, Form.MESSAGE))
     for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
         subject, vote = tally.subject, tally.vote
-        owner, voter = subject.bound[0], Local(VOTER_IDENTITY, "v", vote.bound[0].type)
+        owner, voter = subject.bound[0], ir.Local(VOTER_IDENTITY, "v", vote.bound[0].type)
         has_voted = vote.quantified(
-            Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
+            ir.Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
         )
         memberships = [has_voted]
         if voter.type == owner.type:  # This form is preferred, because it needs no witness for the owner's own vote.
-            memberships.insert(0, Logical(Connective.OR, equality(voter, owner), has_voted))
+            memberships.insert(0, ir.Logical(ir.Connective.OR, equality(voter, owner), has_voted))
         what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.of)
         subjects = {Form.LED: "past or present leader", Form.PROCESS: "process in this role"}
         name = f"{what} has {vote.of} quorum"
         role = f"a quorum has sent {vote.of} messages for each {subjects.get(subject.form, f'{what} message')}"
         for membership in memberships:
-            voters = Comprehension(voter, everyone(voter), membership, everyone(voter).type)
+            voters = ir.Comprehension(voter, everyone(voter), membership, everyone(voter).type)
             for is_quorum in _iter_quorum_tests(protocol, owner, voters):
                 expression = make_universal_implication([subject], list(tally.premises), is_quorum)
                 yield Lemma(expression, name, role, is_last_resort=True)
@@ -96,10 +83,10 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
     consequences = [
         effect.statement
         for effect in list_effects(protocol)
-        if any(isinstance(part, Read) and part.variable == members.of for part in walk_nodes(effect.tests))
+        if any(isinstance(part, ir.Read) and part.variable == members.of for part in walk_nodes(effect.tests))
     ]
-    sent = {item.message for item in consequences if isinstance(item, Send | Broadcast)}
-    assigned = {item.variable for item in consequences if isinstance(item, Assign)}
+    sent = {item.message for item in consequences if isinstance(item, ir.Send | ir.Broadcast)}
+    assigned = {item.variable for item in consequences if isinstance(item, ir.Assign)}
     votes = [
         fact for fact in list_all_fact_types(protocol, 1) if (fact.name, fact.flags) == (witness.name, witness.flags)
     ]
@@ -113,7 +100,7 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             for tie in inclusion.ties[1:]
         }
         if subject.form is Form.PROCESS:
-            for column in (item for item in subject.columns if isinstance(item, Read) and item.variable in assigned):
+            for column in (item for item in subject.columns if isinstance(item, ir.Read) and item.variable in assigned):
                 for value in list_mode_values(column):
                     yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
         elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.of in sent):
@@ -124,16 +111,16 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
                 yield from (_Tally(subject, (), vote, (*addressed, *same)) for same in same_numbers or [[]])
 
 
-def _list_numbers(fact: Fact) -> list[Expression]:
+def _list_numbers(fact: Fact) -> list[ir.Expression]:
     return [column for column in fact.columns if comparison_sort(column.type) == WIDE]
 
 
-def _iter_quorum_tests(protocol: Protocol, owner: Local, voters: Expression) -> Iterator[Expression]:
+def _iter_quorum_tests(protocol: Protocol, owner: ir.Local, voters: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
     for definition in protocol.definitions:
         is_predicate = definition.body.type == BOOL and [item.type for item in definition.parameters] == [voters.type]
         if is_predicate and definition.kind in (None, get_process_kind(owner)):
-            yield Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
+            yield ir.Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
 
 
 def _iter_elected_by_lemmas(protocol: Protocol) -> Iterator[Lemma]:
@@ -153,20 +140,20 @@ def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     facts, others = list_fact_types(protocol), list_fact_types(protocol, 1)
     effects = list_effects(protocol)
     for effect in effects:
-        if isinstance(effect.statement, Assert) and effect.trigger is not None:
+        if isinstance(effect.statement, ir.Assert) and effect.trigger is not None:
             trigger = effect.trigger
             fact = next(item for item in facts if item.form is Form.MESSAGE and item.of == trigger.message)
-            fields: dict[Local, Expression] = dict(
+            fields: dict[ir.Local, ir.Expression] = dict(
                 zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
             )
             for asserted in iter_conjuncts(effect.statement.condition):
                 if find_free_locals(asserted) <= fields.keys():
                     condition = substitute_self(substitute_locals(asserted, fields), fact.bound[1])
                     role = f"every {fact.of} satisfies its receiver's assertion"
-                    yield Lemma(fact.quantified(Quantifier.FORALL, condition), f"{fact.of} is valid", role)
+                    yield Lemma(fact.quantified(ir.Quantifier.FORALL, condition), f"{fact.of} is valid", role)
     for fact, other in zip(facts, others, strict=True):
         for variable in protocol.kind(fact.of).variables if fact.form is Form.PROCESS else ():
             if variable.founders:
-                same = equality(*(Read(item.bound[0], variable.name, variable.type) for item in (fact, other)))
+                same = equality(*(ir.Read(item.bound[0], variable.name, variable.type) for item in (fact, other)))
                 role = f"all processes have the same {variable.name}"
                 yield Lemma(make_universal_implication([fact, other], [], same), f"same {variable.name}", role)

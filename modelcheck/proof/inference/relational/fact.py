@@ -25,24 +25,10 @@ from oneleader.modelcheck.proof.inference.atom import (
 )
 from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.order import process_in
-from oneleader.spec.protocol import (
-    Connective,
-    Constant,
-    Entry,
-    Everyone,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Logical,
-    MessageQuantification,
-    Not,
-    Protocol,
-    Quantification,
-    Quantifier,
-    Read,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import (
     NAT,
     BoolType,
@@ -97,9 +83,9 @@ class Fact:
 
     form: Form
     of: str
-    bound: tuple[Local, ...]
-    columns: tuple[Expression, ...]
-    flags: tuple[tuple[int, Constant], ...] = ()
+    bound: tuple[ir.Local, ...]
+    columns: tuple[ir.Expression, ...]
+    flags: tuple[tuple[int, ir.Constant], ...] = ()
     request: Fact | None = None
     ties: tuple[tuple[int, int], ...] = ()
 
@@ -110,7 +96,7 @@ class Fact:
 
     @property
     def is_map(self) -> bool:
-        return self.form is Form.MEMBER and isinstance(self.columns[-1], Entry)
+        return self.form is Form.MEMBER and isinstance(self.columns[-1], ir.Entry)
 
     @property
     def is_derived(self) -> bool:
@@ -128,13 +114,15 @@ class Fact:
         left, right = match_keys(hash_rows(rows[:, own]), hash_rows(requests[:, other]))
         return np.concatenate((rows[left], np.delete(requests[right], other, axis=1)), axis=1)
 
-    def quantified(self, quantifier: Quantifier, body: Expression) -> Expression:
+    def quantified(self, quantifier: ir.Quantifier, body: ir.Expression) -> ir.Expression:
         """Quantify `body` over all facts of this type."""
         conditions = [has_value(self.columns[at], constant) for at, constant in self.flags]
         if self.request is None:
             return self._bind(quantifier, _restrict(quantifier, conditions, body))
         ties = [equality(self.request.columns[other], self.columns[own]) for own, other in self.ties]
-        if quantifier is Quantifier.EXISTS:  # Test the reply first, so that most replies need no search for a request.
+        if (
+            quantifier is ir.Quantifier.EXISTS
+        ):  # Test the reply first, so that most replies need no search for a request.
             parts = list(iter_conjuncts(body))
             early = [part for part in parts if set(self.request.bound).isdisjoint(walk_nodes(part))]
             conditions += early
@@ -143,39 +131,39 @@ class Fact:
             body = _restrict(quantifier, ties, body)
         return self._bind(quantifier, _restrict(quantifier, conditions, self.request.quantified(quantifier, body)))
 
-    def _bind(self, quantifier: Quantifier, body: Expression) -> Expression:
+    def _bind(self, quantifier: ir.Quantifier, body: ir.Expression) -> ir.Expression:
         first, *others = self.bound
         match self.form:
             case Form.PROCESS:
-                return Quantification(quantifier, first, everyone(first), body)
+                return ir.Quantification(quantifier, first, everyone(first), body)
             case Form.MESSAGE:
-                return MessageQuantification(quantifier, self.of, tuple(others[1:]), first, others[0], body)
+                return ir.MessageQuantification(quantifier, self.of, tuple(others[1:]), first, others[0], body)
             case Form.MEMBER:
-                held = everyone(first) if self.is_map else Read(others[0], self.of, everyone(first).type)
-                return Quantification(
-                    quantifier, others[0], everyone(others[0]), Quantification(quantifier, first, held, body)
+                held = everyone(first) if self.is_map else ir.Read(others[0], self.of, everyone(first).type)
+                return ir.Quantification(
+                    quantifier, others[0], everyone(others[0]), ir.Quantification(quantifier, first, held, body)
                 )
             case Form.LED:
-                return LeaderQuantification(quantifier, first, others[0], body)
+                return ir.LeaderQuantification(quantifier, first, others[0], body)
             case _:
                 assert_never(self.form)
 
 
-def _restrict(quantifier: Quantifier, conditions: list[Expression], body: Expression) -> Expression:
+def _restrict(quantifier: ir.Quantifier, conditions: list[ir.Expression], body: ir.Expression) -> ir.Expression:
     """Restrict the body of a quantifier to the values that satisfy `conditions`."""
     if not conditions:
         return body
-    if quantifier is Quantifier.EXISTS:
+    if quantifier is ir.Quantifier.EXISTS:
         return conjoin_expressions([*conditions, *iter_conjuncts(body)])
-    if isinstance(body, Logical) and body.connective is Connective.IMPLIES:
+    if isinstance(body, ir.Logical) and body.connective is ir.Connective.IMPLIES:
         return replace(body, left=conjoin_expressions([*conditions, *iter_conjuncts(body.left)]))
-    return Logical(Connective.IMPLIES, conjoin_expressions(conditions), body)
+    return ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(conditions), body)
 
 
-def has_value(column: Expression, constant: Constant) -> Expression:
+def has_value(column: ir.Expression, constant: ir.Constant) -> ir.Expression:
     """Build the condition that a column has a value, without comparing a boolean to a constant."""
     if isinstance(constant.value, bool):
-        return column if constant.value else Not(column)
+        return column if constant.value else ir.Not(column)
     return equality(column, constant)
 
 
@@ -196,12 +184,12 @@ def match_keys(first: Keys, second: Keys) -> tuple[Keys, Keys]:
     return left, order[np.arange(len(left)) - np.repeat(np.cumsum(counts) - ends, counts)]
 
 
-def everyone(process: Local) -> Everyone:
+def everyone(process: ir.Local) -> ir.Everyone:
     assert isinstance(process.type, ProcessType)
-    return Everyone(SetType(process.type))
+    return ir.Everyone(SetType(process.type))
 
 
-def is_process(column: Expression) -> bool:
+def is_process(column: ir.Expression) -> bool:
     return process_in(column.type) is not None
 
 
@@ -226,12 +214,12 @@ def comparison_sort(of: Type) -> str | None:
 def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the fact types of a protocol. Each value of `place` gives separate variables."""
 
-    def bound(*named: tuple[str, Type]) -> tuple[Local, ...]:
-        return tuple(Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
+    def bound(*named: tuple[str, Type]) -> tuple[ir.Local, ...]:
+        return tuple(ir.Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
 
-    def iter_reads(process: Local) -> Iterator[Read]:
+    def iter_reads(process: ir.Local) -> Iterator[ir.Read]:
         variables = protocol.kind(get_process_kind(process)).variables
-        return (Read(process, item.name, item.type) for item in variables if comparison_sort(item.type))
+        return (ir.Read(process, item.name, item.type) for item in variables if comparison_sort(item.type))
 
     facts = []
     for kind in protocol.kinds:
@@ -250,7 +238,7 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]))))
             elif isinstance(variable.type, MapType) and comparison_sort(variable.type.value):
                 both = bound(("p", variable.type.key), ("q", ProcessType(kind.name)))
-                entry = Entry(Read(both[1], variable.name, variable.type), both[0], variable.type.value)
+                entry = ir.Entry(ir.Read(both[1], variable.name, variable.type), both[0], variable.type.value)
                 facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]), entry)))
     if protocol.leader is not None:
         both = bound(("p", ProcessType(protocol.leader.kind)), ("token", NAT))

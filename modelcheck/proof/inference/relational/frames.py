@@ -30,33 +30,21 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 )
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import find_compared_constants
+from oneleader.spec import protocol as ir
 from oneleader.spec.order import compare_processes, process_in
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Entry,
-    Expression,
-    Local,
-    Logical,
-    Not,
-    Protocol,
-    Quantifier,
-    Read,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4
 ANY_ORDERING = LESS | EQUAL | GREATER
 COMPARISONS = {
-    EQUAL: Comparison.EQUAL,
-    LESS | GREATER: Comparison.DIFFERENT,
-    LESS: Comparison.LESS,
-    LESS | EQUAL: Comparison.LESS_EQUAL,
-    GREATER: Comparison.GREATER,
-    GREATER | EQUAL: Comparison.GREATER_EQUAL,
+    EQUAL: ir.Comparison.EQUAL,
+    LESS | GREATER: ir.Comparison.DIFFERENT,
+    LESS: ir.Comparison.LESS,
+    LESS | EQUAL: ir.Comparison.LESS_EQUAL,
+    GREATER: ir.Comparison.GREATER,
+    GREATER | EQUAL: ir.Comparison.GREATER_EQUAL,
 }
 """Comparisons by the bit mask of the orderings that they allow."""
 EQUALITY_MASKS = (EQUAL, LESS | GREATER)
@@ -92,11 +80,11 @@ class Frame:
 
     facts: tuple[Fact, ...]
     joined: int | None
-    constants: tuple[Constant, ...]
+    constants: tuple[ir.Constant, ...]
     literals: tuple[Literal, ...]
 
     @cached_property
-    def values(self) -> tuple[Expression, ...]:
+    def values(self) -> tuple[ir.Expression, ...]:
         return (*(column for fact in self.facts for column in fact.columns), *self.constants)
 
     @cached_property
@@ -124,19 +112,19 @@ class Frame:
         is_false: Truths = (ordering & ways) == 0
         return is_false
 
-    def literal_expression(self, at: int, holds: bool = True) -> Expression:
+    def literal_expression(self, at: int, holds: bool = True) -> ir.Expression:
         """Return a literal as an expression, negated unless `holds` is true."""
         literal = self.literals[at]
         left, right = self.values[literal.left], self.values[literal.right]
         ways = literal.ways if holds else ANY_ORDERING - literal.ways
-        if right == Constant(True, BOOL):
-            return left if ways == EQUAL else Not(left)
+        if right == ir.Constant(True, BOOL):
+            return left if ways == EQUAL else ir.Not(left)
         if is_process(left):
             identities = count(COMPARED_PROCESS_IDENTITY - 2 * at, -1)
             return compare_processes(
-                COMPARISONS[ways], left, right, NOWHERE, lambda word, of: Local(next(identities), word.text, of)
+                COMPARISONS[ways], left, right, NOWHERE, lambda word, of: ir.Local(next(identities), word.text, of)
             )
-        return Compare(COMPARISONS[ways], left, right)
+        return ir.Compare(COMPARISONS[ways], left, right)
 
 
 def _join_tables(first: Table, second: Table, joined: int | None) -> Table:
@@ -162,21 +150,21 @@ class Clause:
         return frozenset(side for literal in literals for side in (literal.left, literal.right))
 
     @cached_property
-    def expression(self) -> Expression:
+    def expression(self) -> ir.Expression:
         frame = self.frame
         *supposed, concluded = sorted(self.literals, key=lambda at: _rank_conclusion(frame.literals[at]))
         conditions = [frame.literal_expression(at, holds=False) for at in supposed]
         first, *others = frame.facts
-        alike: dict[Local, Local] = {}
+        alike: dict[ir.Local, ir.Local] = {}
         if frame.joined is not None and others[0].form is Form.PROCESS:
             alike = {others.pop().bound[0]: first.bound[frame.joined]}
         elif frame.joined is not None:
-            conditions.insert(0, Compare(Comparison.EQUAL, others[0].bound[0], first.bound[frame.joined]))
+            conditions.insert(0, ir.Compare(ir.Comparison.EQUAL, others[0].bound[0], first.bound[frame.joined]))
         body = frame.literal_expression(concluded)
         if conditions:
-            body = Logical(Connective.IMPLIES, conjoin_expressions(conditions), body)
-        renamed_body: Expression = substitute_locals(body, alike)
-        return reduce(lambda inner, fact: fact.quantified(Quantifier.FORALL, inner), (*others, first), renamed_body)
+            body = ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(conditions), body)
+        renamed_body: ir.Expression = substitute_locals(body, alike)
+        return reduce(lambda inner, fact: fact.quantified(ir.Quantifier.FORALL, inner), (*others, first), renamed_body)
 
 
 def _rank_conclusion(literal: Literal) -> tuple[bool, bool]:
@@ -227,7 +215,7 @@ def _make_frame(
     width = len(facts[0].columns)
     fixed = {place * width + at for place, fact in enumerate(facts) for at, _ in fact.flags}
     pairs = product(range(width), range(width, len(columns))) if len(facts) > 1 else combinations(range(width), 2)
-    constants: dict[Constant, int] = {}
+    constants: dict[ir.Constant, int] = {}
     literals = []
     for at, column in enumerate(columns):
         for constant in _list_constants(column, numbers) if at not in fixed else ():
@@ -235,7 +223,9 @@ def _make_frame(
             literals += [Literal(at, place, ways, True) for ways in EQUALITY_MASKS]
     for left, right in pairs:
         item, other = columns[left].type, columns[right].type
-        are_stored = all(isinstance(columns[at], Local | Read | Entry) and at not in fixed for at in (left, right))
+        are_stored = all(
+            isinstance(columns[at], ir.Local | ir.Read | ir.Entry) and at not in fixed for at in (left, right)
+        )
         if are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
             is_plain = isinstance(item, ProcessType) and isinstance(other, ProcessType)
             every = COMPARISONS if comparison_sort(item) == WIDE or process_in(item) in ordered else EQUALITY_MASKS
@@ -243,12 +233,12 @@ def _make_frame(
     return Frame(facts, joined, tuple(constants), tuple(literals))
 
 
-def _list_constants(column: Expression, numbers: Sequence[int]) -> list[Constant]:
+def _list_constants(column: ir.Expression, numbers: Sequence[int]) -> list[ir.Constant]:
     of = column.type
     if isinstance(of, BoolType):
-        return [Constant(True, of)]
+        return [ir.Constant(True, of)]
     if isinstance(of, EnumType):
-        return [Constant(value, of) for value in of.values]
+        return [ir.Constant(value, of) for value in of.values]
     if isinstance(of, OptionType):
-        return [Constant(None, of)]
-    return [Constant(value, NAT) for value in numbers] if is_number(of) else []
+        return [ir.Constant(None, of)]
+    return [ir.Constant(value, NAT) for value in numbers] if is_number(of) else []

@@ -31,37 +31,12 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     is_process,
     list_fact_types,
 )
+from oneleader.spec import protocol as ir
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Apply,
-    Assign,
-    Broadcast,
-    Compare,
-    Comparison,
-    Comprehension,
-    Connective,
-    Constant,
-    Definition,
-    Expression,
-    Handler,
-    Let,
-    Local,
-    Logical,
-    Member,
-    Not,
-    OnInput,
-    OnMessage,
-    Protocol,
-    Quantification,
-    Quantifier,
-    Read,
-    Self,
-    Send,
-    SetOf,
-)
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, OptionType, ProcessType, SetType, is_number
 
-ZERO = Constant(0, NAT)
+ZERO = ir.Constant(0, NAT)
 UNBOUND_IDENTITY = -2900
 """The identity of a variable that no fact binds."""
 
@@ -74,14 +49,14 @@ class Lemma:
     on frame clauses, but they may not depend on it.
     """
 
-    expression: Expression
+    expression: ir.Expression
     name: str
     role: str
     has_origin: bool = False
     is_deep: bool = False
     is_last_resort: bool = False
     """Whether frame clauses should depend on this lemma only if simpler hypotheses do not suffice."""
-    printed: Expression | None = None
+    printed: ir.Expression | None = None
     """The expression to print and prove, if the search works on a simplified protocol."""
 
 
@@ -105,36 +80,38 @@ class _QuorumSet:
     messages: tuple[str, ...]
 
 
-def _get_column_name(column: Expression) -> str:
-    assert isinstance(column, Read | Local)
-    return column.variable if isinstance(column, Read) else column.name
+def _get_column_name(column: ir.Expression) -> str:
+    assert isinstance(column, ir.Read | ir.Local)
+    return column.variable if isinstance(column, ir.Read) else column.name
 
 
-def _describe_column(fact: Fact, column: Expression) -> str:
+def _describe_column(fact: Fact, column: ir.Expression) -> str:
     return (
         _get_column_name(column)
-        if isinstance(column, Read)
+        if isinstance(column, ir.Read)
         else f"{_get_column_name(column)} of {fact.of or 'who has led'}"
     )
 
 
-def _make_inequality(left: Expression, other: Expression) -> Expression:
-    return Compare(Comparison.DIFFERENT, left, other)
+def _make_inequality(left: ir.Expression, other: ir.Expression) -> ir.Expression:
+    return ir.Compare(ir.Comparison.DIFFERENT, left, other)
 
 
-def make_universal_implication(facts: Sequence[Fact], supposed: list[Expression], follows: Expression) -> Expression:
-    body = Logical(Connective.IMPLIES, conjoin_expressions(supposed), follows) if supposed else follows
-    return reduce(lambda inner, fact: fact.quantified(Quantifier.FORALL, inner), reversed(facts), body)
+def make_universal_implication(
+    facts: Sequence[Fact], supposed: list[ir.Expression], follows: ir.Expression
+) -> ir.Expression:
+    body = ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(supposed), follows) if supposed else follows
+    return reduce(lambda inner, fact: fact.quantified(ir.Quantifier.FORALL, inner), reversed(facts), body)
 
 
-def _differs_from_initial(protocol: Protocol, column: Expression) -> list[Expression]:
+def _differs_from_initial(protocol: Protocol, column: ir.Expression) -> list[ir.Expression]:
     """Return the premise that a variable differs from its initial value. Message arguments need no premise."""
-    if not isinstance(column, Read) or not isinstance(column.process, Local):
+    if not isinstance(column, ir.Read) or not isinstance(column.process, ir.Local):
         return []
     first = protocol.kind(get_process_kind(column.process)).variable(column.variable).initial
     if isinstance(column.type, BoolType):
-        return [Not(column) if first else column]
-    return [_make_inequality(column, Constant(first, column.type))]
+        return [ir.Not(column) if first else column]
+    return [_make_inequality(column, ir.Constant(first, column.type))]
 
 
 # Ballot ownership ----------------------------------------------------------------------------------------------------
@@ -159,27 +136,27 @@ def iter_ownership_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 )
 
 
-def _find_computed_ballots(protocol: Protocol) -> list[tuple[str, tuple[Expression, ...]]]:
+def _find_computed_ballots(protocol: Protocol) -> list[tuple[str, tuple[ir.Expression, ...]]]:
     computed = []
     for handler in protocol.handlers:
-        given = handler.event.parameters if isinstance(handler.event, OnInput) else ()
+        given = handler.event.parameters if isinstance(handler.event, ir.OnInput) else ()
         ranges = {item: item.type for item in given if isinstance(item.type, IntType) and is_narrow(item.type)}
-        named: dict[Local, Expression] = {}
-        for let in (item for item in walk_nodes(handler.body) if isinstance(item, Let)):
+        named: dict[ir.Local, ir.Expression] = {}
+        for let in (item for item in walk_nodes(handler.body) if isinstance(item, ir.Let)):
             named[let.local] = substitute_locals(let.value, named)
         for value in (
-            substitute_locals(item.value, named) for item in walk_nodes(handler.body) if isinstance(item, Assign)
+            substitute_locals(item.value, named) for item in walk_nodes(handler.body) if isinstance(item, ir.Assign)
         ):
             parts = list(walk_nodes(value))
-            bound = {item.variable for item in parts if isinstance(item, Comprehension | Quantification)}
-            inputs = list(dict.fromkeys(item for item in parts if isinstance(item, Local) and item not in bound))
+            bound = {item.variable for item in parts if isinstance(item, ir.Comprehension | ir.Quantification)}
+            inputs = list(dict.fromkeys(item for item in parts if isinstance(item, ir.Local) and item not in bound))
             if not inputs or not ranges.keys() >= set(inputs):
                 continue
-            if comparison_sort(value.type) != WIDE or any(isinstance(item, Read) for item in parts):
+            if comparison_sort(value.type) != WIDE or any(isinstance(item, ir.Read) for item in parts):
                 continue
             ways = product(*(range(ranges[item].low, ranges[item].high + 1) for item in inputs))
             filled = (
-                {item: Constant(constant, NAT) for item, constant in zip(inputs, way, strict=True)} for way in ways
+                {item: ir.Constant(constant, NAT) for item, constant in zip(inputs, way, strict=True)} for way in ways
             )
             computed.append((handler.kind, tuple(substitute_locals(value, dict(item)) for item in filled)))
     return list(dict.fromkeys(computed))
@@ -223,11 +200,11 @@ def iter_origin_lemmas(protocol: Protocol, tables: Tables) -> Iterator[tuple[Col
         elif is_number(value.type) and not any(entry for _, _, entry in without):
             supposed = _make_inequality(value, ZERO)
         elif isinstance(value.type, OptionType) and all(entry == NONE for _, _, entry in without):
-            supposed = _make_inequality(value, Constant(None, value.type))
+            supposed = _make_inequality(value, ir.Constant(None, value.type))
         else:
             continue
         same = conjoin_expressions([equality(other.columns[origin.number], number), equality(source, value)])
-        exists = _require_second_process(protocol, fact, other, other.quantified(Quantifier.EXISTS, same))
+        exists = _require_second_process(protocol, fact, other, other.quantified(ir.Quantifier.EXISTS, same))
         name = f"{_describe_column(fact, value)} is from {_describe_column(other, source)}"
         role = f"{name}, with its {_get_column_name(other.columns[origin.number])}"
         yield (
@@ -236,40 +213,42 @@ def iter_origin_lemmas(protocol: Protocol, tables: Tables) -> Iterator[tuple[Col
         )
 
 
-def _is_copied_from_message(protocol: Protocol, column: Expression) -> bool:
+def _is_copied_from_message(protocol: Protocol, column: ir.Expression) -> bool:
     """Return whether a variable is assigned a message argument, in which case it is not the origin of its value."""
-    return isinstance(column, Read) and any(
-        isinstance(node, Assign) and node.variable == column.variable and node.value in handler.event.parameters
+    return isinstance(column, ir.Read) and any(
+        isinstance(node, ir.Assign) and node.variable == column.variable and node.value in handler.event.parameters
         for handler in protocol.handlers
-        if isinstance(handler.event, OnMessage)
+        if isinstance(handler.event, ir.OnMessage)
         for node in walk_nodes(handler.body)
     )
 
 
-def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists: Expression) -> Expression:
+def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists: ir.Expression) -> ir.Expression:
     """Make an existence claim about a broadcast conditional on a second process, since a lone process sends nothing."""
     who = fact.bound[0]
     if fact.form is not Form.PROCESS or other.form is not Form.MESSAGE or other.bound[1].type != who.type:
         return exists
     sent = walk_nodes((protocol.handlers, protocol.procedures))
-    if not any(isinstance(node, Broadcast) and node.message == other.of for node in sent):
+    if not any(isinstance(node, ir.Broadcast) and node.message == other.of for node in sent):
         return exists
-    another = Local(UNBOUND_IDENTITY - 1, "o", who.type)
-    body = Logical(Connective.IMPLIES, _make_inequality(another, who), exists)
-    return Quantification(Quantifier.FORALL, another, everyone(who), body)
+    another = ir.Local(UNBOUND_IDENTITY - 1, "o", who.type)
+    body = ir.Logical(ir.Connective.IMPLIES, _make_inequality(another, who), exists)
+    return ir.Quantification(ir.Quantifier.FORALL, another, everyone(who), body)
 
 
 def has_paxos_acceptors(protocol: Protocol) -> bool:
     """Return whether a handler stores a message's number and value and sends a reply that counts to a quorum."""
     gathered = {message for count in find_quorum_sets(protocol) for message in count.messages}
     for handler in protocol.handlers:
-        if isinstance(handler.event, OnMessage):
+        if isinstance(handler.event, ir.OnMessage):
             parts = list(walk_nodes(handler.body))
-            kept = (node.value for node in parts if isinstance(node, Assign) and node.value in handler.event.parameters)
+            kept = (
+                node.value for node in parts if isinstance(node, ir.Assign) and node.value in handler.event.parameters
+            )
             # A process that is stored with a number is part of a ballot, not a value.
             sorts = {comparison_sort(node.type) for node in kept if not is_process(node)} - {None}
             if {WIDE} < sorts and any(
-                isinstance(node, Send | Broadcast) and node.message in gathered for node in parts
+                isinstance(node, ir.Send | ir.Broadcast) and node.message in gathered for node in parts
             ):
                 return True
     return False
@@ -278,7 +257,7 @@ def has_paxos_acceptors(protocol: Protocol) -> bool:
 # Quorums -------------------------------------------------------------------------------------------------------------
 
 
-def _is_set_predicate(definition: Definition) -> bool:
+def _is_set_predicate(definition: ir.Definition) -> bool:
     is_set = [isinstance(parameter.type, SetType) for parameter in definition.parameters]
     return definition.kind is None and definition.body.type == BOOL and is_set == [True]
 
@@ -287,16 +266,16 @@ def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
     systems = {node.name for node in protocol.definitions if _is_set_predicate(node)}
     counts = []
     for call in walk_nodes((protocol.handlers, protocol.procedures)):
-        if not isinstance(call, Apply) or call.definition not in systems:
+        if not isinstance(call, ir.Apply) or call.definition not in systems:
             continue
         for held in walk_nodes(call.arguments):
-            if isinstance(held, Read) and isinstance(held.type, SetType) and isinstance(held.process, Self):
+            if isinstance(held, ir.Read) and isinstance(held.type, SetType) and isinstance(held.process, ir.Self):
                 gathered = (
                     handler.event.message
                     for handler in protocol.handlers
-                    if isinstance(handler.event, OnMessage)
+                    if isinstance(handler.event, ir.OnMessage)
                     for node in walk_nodes(handler.body)
-                    if isinstance(node, Assign) and node.variable == held.variable
+                    if isinstance(node, ir.Assign) and node.variable == held.variable
                     if handler.event.sender in walk_nodes(node.value)
                 )
                 kind, messages = held.process.type.kind, tuple(dict.fromkeys(gathered))
@@ -309,12 +288,12 @@ def iter_quorum_reached_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if fact.form is not Form.PROCESS or fact.of != count.kind:
             continue
-        enough = Apply(count.definition, None, (Read(fact.bound[0], count.variable, count.of),), BOOL)
-        for column in (item for item in fact.columns if isinstance(item, Read)):
+        enough = ir.Apply(count.definition, None, (ir.Read(fact.bound[0], count.variable, count.of),), BOOL)
+        for column in (item for item in fact.columns if isinstance(item, ir.Read)):
             values = column.type.values if isinstance(column.type, EnumType) else ()
-            for done in [equality(column, Constant(value, column.type)) for value in values] or _differs_from_initial(
-                protocol, column
-            ):
+            for done in [
+                equality(column, ir.Constant(value, column.type)) for value in values
+            ] or _differs_from_initial(protocol, column):
                 name = f"{_get_column_name(column)} so enough {count.variable}"
                 yield Lemma(
                     make_universal_implication([fact], [done], enough), name, f"{count.variable} has reached a quorum"
@@ -334,16 +313,16 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
             for fact in (older, newer)
             for premise in _differs_from_initial(protocol, fact.columns[origin.value])
         ),
-        Compare(Comparison.LESS, number, newer.columns[origin.number]),
+        ir.Compare(ir.Comparison.LESS, number, newer.columns[origin.number]),
         _make_inequality(value, newer.columns[origin.value]),
     ]
     for count in find_quorum_sets(protocol):
-        member = Local(UNBOUND_IDENTITY, "m", count.of.of)
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
         for answered, held in product(
             _iter_answer_conditions(protocol, count, member, older, number), _find_guard_variables(protocol, count)
         ):
-            may = Compare(Comparison.LESS_EQUAL, substitute_self(held, member), number)
-            left = Not(_make_quorum_condition(count, member, disjoin_expressions([may, *answered])))
+            may = ir.Compare(ir.Comparison.LESS_EQUAL, substitute_self(held, member), number)
+            left = ir.Not(_make_quorum_condition(count, member, disjoin_expressions([may, *answered])))
             role = f"a superseded {_describe_column(older, value)} can no longer get a {count.definition}"
             yield Lemma(
                 make_universal_implication([older, newer], supposed, left),
@@ -353,23 +332,24 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
             )
 
 
-def _iter_compared_arguments(handler: Handler) -> Iterator[tuple[int, Read]]:
+def _iter_compared_arguments(handler: ir.Handler) -> Iterator[tuple[int, ir.Read]]:
     """Yield the index of each numeric message argument with a variable that the handler compares it with."""
-    given = handler.event.parameters if isinstance(handler.event, OnMessage) else ()
+    given = handler.event.parameters if isinstance(handler.event, ir.OnMessage) else ()
     for part in walk_nodes((handler.guard, handler.body)):
-        if isinstance(part, Compare) and comparison_sort(part.left.type) == WIDE:
+        if isinstance(part, ir.Compare) and comparison_sort(part.left.type) == WIDE:
             for side, other in ((part.left, part.right), (part.right, part.left)):
-                if side in given and isinstance(other, Read):
+                if side in given and isinstance(other, ir.Read):
                     yield given.index(side), other
 
 
-def _find_guard_variables(protocol: Protocol, count: _QuorumSet) -> list[Read]:
+def _find_guard_variables(protocol: Protocol, count: _QuorumSet) -> list[ir.Read]:
     """Return the variables that a process compares with a request's number before it replies."""
     answering = (
         handler
         for handler in protocol.handlers
         if any(
-            isinstance(node, Send | Broadcast) and node.message in count.messages for node in walk_nodes(handler.body)
+            isinstance(node, ir.Send | ir.Broadcast) and node.message in count.messages
+            for node in walk_nodes(handler.body)
         )
     )
     return list(dict.fromkeys(held for handler in answering for _, held in _iter_compared_arguments(handler)))
@@ -382,7 +362,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
     for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if source.form is not Form.MESSAGE or fact.form is not Form.PROCESS:
             continue
-        member = Local(UNBOUND_IDENTITY, "m", count.of.of)
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
         for answered, column in product(
             _iter_answer_conditions(protocol, count, member, source, number), fact.columns[1:]
         ):
@@ -390,7 +370,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
                 both = conjoin_expressions(
                     [equality(value, column), _make_quorum_condition(count, member, disjoin_expressions(answered))]
                 )
-                exists = _require_second_process(protocol, fact, source, source.quantified(Quantifier.EXISTS, both))
+                exists = _require_second_process(protocol, fact, source, source.quantified(ir.Quantifier.EXISTS, both))
                 role = f"{_get_column_name(column)} comes from a {source.of} that a {count.definition} has answered"
                 yield Lemma(
                     make_universal_implication([fact], _differs_from_initial(protocol, column), exists),
@@ -408,10 +388,10 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
     """
     source = list_fact_types(protocol)[origin.fact]
     for count in find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
-        member, number = Local(UNBOUND_IDENTITY, "m", count.of.of), source.columns[origin.number]
+        member, number = ir.Local(UNBOUND_IDENTITY, "m", count.of.of), source.columns[origin.number]
         for held in _find_guard_variables(protocol, count):
             enough = _make_quorum_condition(
-                count, member, Compare(Comparison.GREATER_EQUAL, substitute_self(held, member), number)
+                count, member, ir.Compare(ir.Comparison.GREATER_EQUAL, substitute_self(held, member), number)
             )
             role = f"a {count.definition} has reached the {_describe_column(source, number)}"
             yield Lemma(make_universal_implication([source], [], enough), f"{source.of} is backed", role)
@@ -420,12 +400,12 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
             for candidate in list_fact_types(protocol)
             if candidate.form is Form.PROCESS and candidate.of == count.kind
         )
-        gathered = Read(fact.bound[0], count.variable, count.of)
+        gathered = ir.Read(fact.bound[0], count.variable, count.of)
         for column in fact.columns:
             for _, answered in _iter_answer_conditions(protocol, count, member, fact, column):
                 itself = [_make_inequality(member, fact.bound[0])] if _counts_itself(protocol, count) else []
-                each = Quantification(
-                    Quantifier.FORALL, member, gathered, make_universal_implication([], itself, answered)
+                each = ir.Quantification(
+                    ir.Quantifier.FORALL, member, gathered, make_universal_implication([], itself, answered)
                 )
                 role = f"every member of {count.variable} has answered this {_get_column_name(column)}"
                 yield Lemma(
@@ -437,34 +417,34 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
                 )
 
 
-def _make_quorum_condition(count: _QuorumSet, member: Local, condition: Expression) -> Expression:
-    return Apply(count.definition, None, (Comprehension(member, everyone(member), condition, count.of),), BOOL)
+def _make_quorum_condition(count: _QuorumSet, member: ir.Local, condition: ir.Expression) -> ir.Expression:
+    return ir.Apply(count.definition, None, (ir.Comprehension(member, everyone(member), condition, count.of),), BOOL)
 
 
 def _counts_itself(protocol: Protocol, count: _QuorumSet) -> bool:
-    assigned = (node for node in walk_nodes((protocol.handlers, protocol.procedures)) if isinstance(node, Assign))
+    assigned = (node for node in walk_nodes((protocol.handlers, protocol.procedures)) if isinstance(node, ir.Assign))
     given = (part for node in assigned if node.variable == count.variable for part in walk_nodes(node.value))
-    return any(isinstance(part, SetOf) and Self(count.of.of) in part.elements for part in given)
+    return any(isinstance(part, ir.SetOf) and ir.Self(count.of.of) in part.elements for part in given)
 
 
 def _iter_answer_conditions(
-    protocol: Protocol, count: _QuorumSet, member: Local, origin: Fact, number: Expression
-) -> Iterator[list[Expression]]:
+    protocol: Protocol, count: _QuorumSet, member: ir.Local, origin: Fact, number: ir.Expression
+) -> Iterator[list[ir.Expression]]:
     """Yield ways to state that `member` has answered an origin, each as a list of disjuncts."""
     whose = origin.bound[0]
     if get_process_kind(whose) != count.kind:
         return
     if origin.form is Form.PROCESS:
-        own: list[Expression] = [Member(member, Read(whose, count.variable, count.of))]
+        own: list[ir.Expression] = [ir.Member(member, ir.Read(whose, count.variable, count.of))]
     else:
         own = [equality(member, whose)] if _counts_itself(protocol, count) else []
     answers = {fact.of: fact for fact in list_fact_types(protocol, 2) if fact.form is Form.MESSAGE}
     for handler in protocol.handlers:
-        if isinstance(handler.event, OnMessage) and handler.event.message in count.messages:
+        if isinstance(handler.event, ir.OnMessage) and handler.event.message in count.messages:
             answer = answers[handler.event.message]
             for at, held in dict.fromkeys(_iter_compared_arguments(handler)):
                 if origin.form is Form.MESSAGE or substitute_self(held, whose) == number:
                     same = conjoin_expressions(
                         [equality(answer.bound[0], member), equality(answer.bound[2 + at], number)]
                     )
-                    yield [*own, answer.quantified(Quantifier.EXISTS, same)]
+                    yield [*own, answer.quantified(ir.Quantifier.EXISTS, same)]

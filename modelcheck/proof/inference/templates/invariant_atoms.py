@@ -28,40 +28,12 @@ from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     message_atoms,
     open_ended_message_atoms,
 )
+from oneleader.spec import protocol as ir
+from oneleader.spec import types
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.environment import find_state_losses
 from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import (
-    Compare,
-    Comparison,
-    Connective,
-    Constant,
-    Entry,
-    Expression,
-    IsUp,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Member,
-    Protocol,
-    Quantifier,
-    Read,
-)
-from oneleader.spec.types import (
-    NAT,
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-    is_number,
-)
+from oneleader.spec.protocol import Protocol
 
 RING_MODULUS = 1 << 16
 """A modulus larger than any process count, for computing distances around a ring."""
@@ -69,16 +41,16 @@ RING_MODULUS = 1 << 16
 
 @dataclass(frozen=True)
 class _NumericTerm:
-    expression: Expression
-    variables: tuple[Local, ...]
-    value: Callable[[Sample, tuple[Value, ...]], int]
+    expression: ir.Expression
+    variables: tuple[ir.Local, ...]
+    value: Callable[[Sample, tuple[types.Value, ...]], int]
     narrow: bool | None = None
     """Whether the number has a small range and so is not a term. None if it may be either."""
     forgotten: int | None = None
     """The value to which a restart resets it."""
 
 
-def build_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> tuple[Atom, ...]:
+def build_atoms(protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]) -> tuple[Atom, ...]:
     """Return the atoms over the given variables. Two variables of one kind stand for distinct processes."""
     atoms = [
         *_iter_state_atoms(protocol, processes),
@@ -91,8 +63,10 @@ def build_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple
 
 
 def _iter_locations(
-    protocol: Protocol, processes: tuple[Local, ...]
-) -> Iterator[tuple[Expression, Type, tuple[Local, ...], Callable[[Sample, tuple[Value, ...]], Value]]]:
+    protocol: Protocol, processes: tuple[ir.Local, ...]
+) -> Iterator[
+    tuple[ir.Expression, types.Type, tuple[ir.Local, ...], Callable[[Sample, tuple[types.Value, ...]], types.Value]]
+]:
     """Yield the expression, type, free variables and sample reader of each process variable and map entry."""
     for process in processes:
         kind = get_process_kind(process)
@@ -100,29 +74,29 @@ def _iter_locations(
         for index, variable in enumerate(protocol.kind(kind).variables):
             if variable.name in clocks:
                 continue  # A spec cannot refer to clock variables directly.
-            place = Read(process, variable.name, variable.type)
-            if not isinstance(variable.type, MapType):
+            place = ir.Read(process, variable.name, variable.type)
+            if not isinstance(variable.type, types.MapType):
                 yield place, variable.type, (process,), lambda s, v, k=kind, i=index: s.values[k][v[0]][i]  # type: ignore[misc]
                 continue
             for key in processes:
                 if key.type == variable.type.key:
                     of = variable.type.value
-                    at = Entry(place, key, of)
+                    at = ir.Entry(place, key, of)
                     yield at, of, (process, key), lambda s, v, k=kind, i=index: s.values[k][v[0]][i][v[1]]  # type: ignore[misc]
 
 
-def _iter_state_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Iterator[Atom]:
+def _iter_state_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
     for place, of, variables, read in _iter_locations(protocol, processes):
         match of:
-            case BoolType():
+            case types.BoolType():
                 yield Atom(place, variables, lambda s, v, r=read: bool(r(s, v)))  # type: ignore[misc]
-            case EnumType(values):
+            case types.EnumType(values):
                 for value in values:
-                    is_value = equality(place, Constant(value, of))
+                    is_value = equality(place, ir.Constant(value, of))
                     yield Atom(is_value, variables, lambda s, v, r=read, c=value: r(s, v) == c)  # type: ignore[misc]
-            case OptionType(inner):
+            case types.OptionType(inner):
                 yield Atom(
-                    equality(place, Constant(None, of)),
+                    equality(place, ir.Constant(None, of)),
                     variables,
                     lambda s, v, r=read: r(s, v) is None,  # type: ignore[misc]
                 )
@@ -130,22 +104,22 @@ def _iter_state_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Itera
                     if other.type == inner:
                         whole = (*variables, other)
                         yield Atom(equality(place, other), whole, lambda s, v, r=read: r(s, v) == v[-1])  # type: ignore[misc]
-            case SetType(inner):
+            case types.SetType(inner):
                 for other in processes:
                     if other.type == inner:
                         whole = (*variables, other)
-                        yield Atom(Member(other, place), whole, lambda s, v, r=read: v[-1] in r(s, v))  # type: ignore[misc]
-            case NatType() | IntType() | NumberType() | ProcessType() | MapType():
+                        yield Atom(ir.Member(other, place), whole, lambda s, v, r=read: v[-1] in r(s, v))  # type: ignore[misc]
+            case types.NatType() | types.IntType() | types.NumberType() | types.ProcessType() | types.MapType():
                 pass
             case _:
                 assert_never(of)
 
 
-def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> Iterator[Atom]:
+def _number_atoms(protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]) -> Iterator[Atom]:
     places = [
         _NumericTerm(place, variables, read, is_narrow(of), _get_reset_value(protocol, place))
         for place, of, variables, read in _iter_locations(protocol, processes)
-        if is_number(of)
+        if types.is_number(of)
     ]
     terms = [*(_NumericTerm(local, (local,), lambda _, v: v[0]) for local in numbers), *places]
     compared = sorted(find_compared_constants(protocol))
@@ -154,7 +128,7 @@ def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
         assert value is not None
         for first in terms:
             if first.expression in numbers or first.forgotten == value:
-                yield _make_comparison(Comparison.EQUAL, first, _make_constant(value))
+                yield _make_comparison(ir.Comparison.EQUAL, first, _make_constant(value))
     terms += literals
     for index, first in enumerate(terms):
         for other in terms[index + 1 :]:
@@ -162,19 +136,19 @@ def _number_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
                 continue
             if first.narrow is not None and other.narrow is not None and first.narrow != other.narrow:
                 continue
-            binds = first.expression in numbers and not isinstance(other.expression, Local | Constant)
-            yield _make_comparison(Comparison.LESS, first, other)
-            yield _make_comparison(Comparison.LESS, other, first)
-            yield _make_comparison(Comparison.EQUAL, first, other, binds)
+            binds = first.expression in numbers and not isinstance(other.expression, ir.Local | ir.Constant)
+            yield _make_comparison(ir.Comparison.LESS, first, other)
+            yield _make_comparison(ir.Comparison.LESS, other, first)
+            yield _make_comparison(ir.Comparison.EQUAL, first, other, binds)
 
 
 def _make_constant(value: int) -> _NumericTerm:
-    return _NumericTerm(Constant(value, NAT), (), lambda _s, _v: value)
+    return _NumericTerm(ir.Constant(value, types.NAT), (), lambda _s, _v: value)
 
 
-def _get_reset_value(protocol: Protocol, place: Expression) -> int | None:
+def _get_reset_value(protocol: Protocol, place: ir.Expression) -> int | None:
     """Return the value of a numeric variable after a state loss, or None if it is never lost."""
-    if not isinstance(place, Read) or not isinstance(place.process, Local):
+    if not isinstance(place, ir.Read) or not isinstance(place.process, ir.Local):
         return None
     kind = protocol.kind(get_process_kind(place.process))
     variable = kind.variable(place.variable)
@@ -182,10 +156,10 @@ def _get_reset_value(protocol: Protocol, place: Expression) -> int | None:
     return None if is_kept or not isinstance(variable.initial, int) else variable.initial
 
 
-def _make_comparison(comparison: Comparison, left: _NumericTerm, right: _NumericTerm, binds: bool = False) -> Atom:
-    compare, cut = eq if comparison is Comparison.EQUAL else lt, len(left.variables)
+def _make_comparison(comparison: ir.Comparison, left: _NumericTerm, right: _NumericTerm, binds: bool = False) -> Atom:
+    compare, cut = eq if comparison is ir.Comparison.EQUAL else lt, len(left.variables)
     return Atom(
-        Compare(comparison, left.expression, right.expression),
+        ir.Compare(comparison, left.expression, right.expression),
         (*left.variables, *right.variables),
         lambda s, v: compare(left.value(s, v[:cut]), right.value(s, v[cut:])),
         binds,
@@ -196,14 +170,16 @@ def find_compared_constants(protocol: Protocol) -> set[int]:
     """Return the integer constants that the protocol uses in comparisons."""
     constants = set()
     for part in walk_nodes((protocol.handlers, protocol.procedures, protocol.definitions)):
-        if isinstance(part, Compare):
+        if isinstance(part, ir.Compare):
             for side in (part.left, part.right):
-                if isinstance(side, Constant) and is_number(side.type) and isinstance(side.value, int):
+                if isinstance(side, ir.Constant) and types.is_number(side.type) and isinstance(side.value, int):
                     constants.add(side.value)
     return constants
 
 
-def _history_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> Iterator[Atom]:
+def _history_atoms(
+    protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]
+) -> Iterator[Atom]:
     leader = protocol.leader
     if leader is None:
         return
@@ -211,28 +187,30 @@ def _history_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tu
         if get_process_kind(process) != leader.kind:
             continue
         for number in numbers[:1]:
-            who = Local(-1200, "who", process.type)
-            token = Local(-1201, "token", NAT)
+            who = ir.Local(-1200, "who", process.type)
+            token = ir.Local(-1201, "token", types.NAT)
             matches = conjoin_expressions([equality(who, process), equality(token, number)])
             yield Atom(
-                LeaderQuantification(Quantifier.EXISTS, who, token, matches),
+                ir.LeaderQuantification(ir.Quantifier.EXISTS, who, token, matches),
                 (process, number),
                 lambda s, v: (v[0], v[1]) in s.led,
                 True,
             )
-        holds: Expression = substitute_self(leader.condition, process)
+        holds: ir.Expression = substitute_self(leader.condition, process)
         if any(fault.kind.value == "crash" for fault in protocol.faults):
-            holds = Logical(Connective.AND, IsUp(process), holds)
+            holds = ir.Logical(ir.Connective.AND, ir.IsUp(process), holds)
         yield Atom(holds, (process,), lambda s, v: s.leading[v[0]])
 
 
-def _order_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Iterator[Atom]:
+def _order_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
     for first, other in product(processes, repeat=2):
         if first is not other and first.type == other.type and protocol.kind(get_process_kind(first)).ordered:
-            yield Atom(Compare(Comparison.LESS, first, other), (first, other), lambda _, v: v[0] < v[1])
+            yield Atom(ir.Compare(ir.Comparison.LESS, first, other), (first, other), lambda _, v: v[0] < v[1])
 
 
-def receiving_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> tuple[Atom, ...]:
+def receiving_atoms(
+    protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]
+) -> tuple[Atom, ...]:
     """Return atoms about process state, messages to the processes from any sender, and betweenness in a ring."""
     own, about_numbers = _iter_state_atoms(protocol, processes), _number_atoms(protocol, processes, numbers)
     return (
@@ -243,12 +221,12 @@ def receiving_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: t
     )
 
 
-def passing_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> tuple[Atom, ...]:
+def passing_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> tuple[Atom, ...]:
     """Return atoms about non-numeric process state and messages from or to the processes."""
     return (*_iter_state_atoms(protocol, processes), *open_ended_message_atoms(protocol, processes))
 
 
-def _iter_ring_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Iterator[Atom]:
+def _iter_ring_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
     """Yield the atoms stating that, going around the ring from one process, a second comes before a third."""
     for around in permutations(processes, 3):
         if len({local.type for local in around}) > 1 or not protocol.kind(get_process_kind(around[0])).ordered:
@@ -256,12 +234,14 @@ def _iter_ring_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Iterat
         yield Atom(between(*around), around, _is_between)
 
 
-def _is_between(_: Sample, places: tuple[Value, ...]) -> bool:
+def _is_between(_: Sample, places: tuple[types.Value, ...]) -> bool:
     first, middle, last = map(int, places)
     return (middle - first) % RING_MODULUS < (last - first) % RING_MODULUS
 
 
-def ordering_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, Local]) -> tuple[Atom, ...]:
+def ordering_atoms(
+    protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ir.Local]
+) -> tuple[Atom, ...]:
     """Return atoms about two numbers: who has led with the first, which messages carry them, and in which order."""
     first, other = numbers
     carrying = [*message_atoms(protocol, processes, numbers), *message_atoms(protocol, processes, (other,))]
@@ -270,5 +250,5 @@ def ordering_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tu
         atom
         for atom in (*history, *carrying, *_number_atoms(protocol, (), numbers))
         if first in atom.variables or other in atom.variables
-        if not isinstance(atom.expression, Compare) or len(atom.variables) > 1
+        if not isinstance(atom.expression, ir.Compare) or len(atom.variables) > 1
     )

@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.inference.atom import (
     get_process_kind,
     is_narrow,
 )
+from oneleader.spec import types
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Constant,
@@ -26,20 +27,6 @@ from oneleader.spec.protocol import (
     Protocol,
     Quantifier,
     Send,
-)
-from oneleader.spec.types import (
-    BoolType,
-    EnumType,
-    IntType,
-    MapType,
-    NatType,
-    NumberType,
-    OptionType,
-    ProcessType,
-    SetType,
-    Type,
-    Value,
-    is_number,
 )
 
 
@@ -76,7 +63,7 @@ def message_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
                 receiver and get_process_kind(receiver) != message.receiver
             ):
                 continue
-            if receiver is None and not any(isinstance(of, ProcessType) for _, of in message.parameters):
+            if receiver is None and not any(isinstance(of, types.ProcessType) for _, of in message.parameters):
                 continue  # The receiver is a wildcard only if the message names a process.
             if receiver is sender and message.name not in own:
                 continue
@@ -122,12 +109,14 @@ def duplicate_message_atoms(protocol: Protocol, processes: tuple[Local, ...]) ->
 
 
 def _carries_number(message: Message) -> bool:
-    return any(is_number(of) for _, of in message.parameters)
+    return any(types.is_number(of) for _, of in message.parameters)
 
 
-def _can_bind_number(message: Message, of: Type) -> bool:
+def _can_bind_number(message: Message, of: types.Type) -> bool:
     """Return whether a number variable may stand for an argument. Narrow ones are skipped if there is a wide one."""
-    return is_number(of) and (not is_narrow(of) or all(is_narrow(o) for _, o in message.parameters if is_number(o)))
+    return types.is_number(of) and (
+        not is_narrow(of) or all(is_narrow(o) for _, o in message.parameters if types.is_number(o))
+    )
 
 
 def _list_fillings(message: Message, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> list[list[Filling]]:
@@ -135,17 +124,24 @@ def _list_fillings(message: Message, processes: tuple[Local, ...], numbers: tupl
     ranges: list[list[Filling]] = []
     for _, of in message.parameters:
         match of:
-            case BoolType():
+            case types.BoolType():
                 ranges.append([None, Constant(True, of), Constant(False, of)])
-            case EnumType(values):
+            case types.EnumType(values):
                 ranges.append([None, *(Constant(value, of) for value in values)])
-            case ProcessType():
+            case types.ProcessType():
                 ranges.append([None, *(p for p in processes if p.type == of)])
-            case OptionType(ProcessType() as inner):
+            case types.OptionType(types.ProcessType() as inner):
                 ranges.append([None, Constant(None, of), *(p for p in processes if p.type == inner)])
             case _ if _can_bind_number(message, of):
                 ranges.append([None, *numbers])
-            case NatType() | IntType() | NumberType() | OptionType() | SetType() | MapType():
+            case (
+                types.NatType()
+                | types.IntType()
+                | types.NumberType()
+                | types.OptionType()
+                | types.SetType()
+                | types.MapType()
+            ):
                 ranges.append([None])
             case _:
                 assert_never(of)
@@ -193,8 +189,8 @@ def _make_in_flight_atom(
 ) -> Atom:
     """Build the atom stating that a message matching the pattern is in flight."""
     arguments = tuple(Local(-1000 - i, name, of) for i, (name, of) in enumerate(message.parameters))
-    origin = Local(-1100, "sender", ProcessType(message.sender))
-    target = Local(-1101, "receiver", ProcessType(message.receiver))
+    origin = Local(-1100, "sender", types.ProcessType(message.sender))
+    target = Local(-1101, "receiver", types.ProcessType(message.receiver))
     conditions = [equality(origin, sender)] if sender is not None else []
     if receiver is not None:
         conditions.append(equality(target, receiver))
@@ -209,14 +205,14 @@ def _make_in_flight_atom(
 
     key = (message.name, places, tuple(fixed))
 
-    def test(sample: Sample, values: tuple[Value, ...]) -> bool:
+    def test(sample: Sample, values: tuple[types.Value, ...]) -> bool:
         projected = sample.seen.get(key)
         if projected is None:
             matching = (p for p in sample.sent[message.name] if all(p[place] == value for place, value in fixed))
             projected = sample.seen[key] = {tuple(packet[place] for place in places) for packet in matching}
         return values in projected
 
-    binds = any(isinstance(f, Local) and is_number(f.type) for f in pattern)
+    binds = any(isinstance(f, Local) and types.is_number(f.type) for f in pattern)
     carried = MessagePattern(message.name, sender, receiver, pattern)
     return Atom(expression, tuple(local for _, local in bound_fields), test, binds, carried)
 
@@ -227,8 +223,8 @@ def _make_duplicate_atom(
     arguments, others = (
         tuple(Local(first - i, name, of) for i, (name, of) in enumerate(message.parameters)) for first in (-1000, -1050)
     )
-    origin = Local(-1100, "sender", ProcessType(message.sender))
-    target = Local(-1101, "receiver", ProcessType(message.receiver))
+    origin = Local(-1100, "sender", types.ProcessType(message.sender))
+    target = Local(-1101, "receiver", types.ProcessType(message.receiver))
     conditions = [equality(origin, sender), equality(target, receiver)]
     pattern: list[Filling] = [None] * len(arguments)
     if naming is not None:
@@ -285,13 +281,13 @@ def _make_order_atom(
     """Build the atom stating that `first`, carrying `first_number`, is ahead of `second`, carrying `second_number`."""
     arguments = tuple(Local(-1000 - i, name, of) for i, (name, of) in enumerate(first.parameters))
     later = tuple(Local(-1050 - i, f"{name}_later", of) for i, (name, of) in enumerate(second.parameters))
-    origin = Local(-1100, "sender", ProcessType(first.sender))
-    target = Local(-1101, "receiver", ProcessType(first.receiver))
+    origin = Local(-1100, "sender", types.ProcessType(first.sender))
+    target = Local(-1101, "receiver", types.ProcessType(first.receiver))
     conditions = [equality(origin, sender), equality(target, receiver)]
     places = [0, 1]
     filled: list[tuple[Filling, ...]] = []
     for message, parameters, number in ((first, arguments, first_number), (second, later, second_number)):
-        at = next((i for i, (_, of) in enumerate(message.parameters) if is_number(of)), None) if number else None
+        at = next((i for i, (_, of) in enumerate(message.parameters) if types.is_number(of)), None) if number else None
         if at is not None and number is not None:
             conditions.append(equality(parameters[at], number))
             places.append((2 if parameters is arguments else 2 + len(arguments)) + at)
@@ -300,7 +296,7 @@ def _make_order_atom(
         Quantifier.EXISTS, first.name, arguments, origin, target, conjoin_expressions(conditions), (second.name, later)
     )
 
-    def test(sample: Sample, values: tuple[Value, ...]) -> bool:
+    def test(sample: Sample, values: tuple[types.Value, ...]) -> bool:
         pairs = sample.ahead.get((first.name, second.name), frozenset())
         return any(all(pair[p] == value for p, value in zip(places, values, strict=True)) for pair in pairs)
 

@@ -7,18 +7,8 @@ from collections.abc import Iterator
 from oneleader.modelcheck.proof.inference.atom import equality, substitute_part, substitute_self
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import build_atoms
-from oneleader.spec.protocol import (
-    Apply,
-    Comprehension,
-    Connective,
-    Everyone,
-    Expression,
-    LeaderQuantification,
-    Local,
-    Logical,
-    Protocol,
-    Quantifier,
-)
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL, NAT, ProcessType, SetType
 
 WHO, TOKEN, MEMBER = -20, -21, -22
@@ -30,7 +20,7 @@ def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     leader = protocol.leader
     if leader is None:
         return
-    who, token = Local(WHO, "n", ProcessType(leader.kind)), Local(TOKEN, "t", NAT)
+    who, token = ir.Local(WHO, "n", ProcessType(leader.kind)), ir.Local(TOKEN, "t", NAT)
     for definition in protocol.definitions:
         if definition.kind is None and definition.name.partition(":")[0] == "quorum":
             of = definition.parameters[0].type
@@ -40,18 +30,18 @@ def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 # Replace the leader's current token with the token that it led with.
                 voter_sets.insert(0, substitute_self(substitute_part(leader.elected_by, leader.token, token), who))
             for voters in voter_sets:
-                claim = LeaderQuantification(
-                    Quantifier.FORALL, who, token, Apply(definition.name, None, (voters,), BOOL)
+                claim = ir.LeaderQuantification(
+                    ir.Quantifier.FORALL, who, token, ir.Apply(definition.name, None, (voters,), BOOL)
                 )
                 yield Lemma(claim, "leader has quorum", "a quorum supports each past or present leader", is_deep=True)
 
 
-def _iter_voter_sets(protocol: Protocol, of: SetType, who: Local, token: Local) -> Iterator[Expression]:
+def _iter_voter_sets(protocol: Protocol, of: SetType, who: ir.Local, token: ir.Local) -> Iterator[ir.Expression]:
     """Yield, for each atom, the set of processes that satisfy it, with and without `who`."""
-    member = Local(MEMBER, "m", of.of)
+    member = ir.Local(MEMBER, "m", of.of)
     for atom in build_atoms(protocol, (who, member), (token,)):
         if member in atom.variables:
-            yield Comprehension(member, Everyone(of), atom.expression, of)
+            yield ir.Comprehension(member, ir.Everyone(of), atom.expression, of)
             if who.type == member.type:
-                with_leader = Logical(Connective.OR, equality(member, who), atom.expression)
-                yield Comprehension(member, Everyone(of), with_leader, of)
+                with_leader = ir.Logical(ir.Connective.OR, equality(member, who), atom.expression)
+                yield ir.Comprehension(member, ir.Everyone(of), with_leader, of)
