@@ -15,6 +15,7 @@ from typing import TypeVar, assert_never
 from oneleader.codegen.inline import inline_definitions, kind_of, walk
 from oneleader.codegen.instance import find_start_handlers
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type
@@ -226,7 +227,7 @@ def _record_numbers(expression: ir.Expression, kind: str, environment: Environme
             result.all = hull(result.all, _evaluate(part, kind, environment, result))
 
 
-@dataclass(frozen=True)
+@immutable
 class _IntervalContext:
     """The intervals of variables and locals as seen by a running process, for use by `interval_of`."""
 

@@ -6,13 +6,13 @@ error and completed by feeding placeholder tokens to the parser.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from lark import Token, UnexpectedInput, UnexpectedToken
 from lark.exceptions import VisitError
 
 from oneleader.spec import expected
+from oneleader.spec.immutable import immutable
 from oneleader.spec.layout import LayoutError
 from oneleader.spec.parse_failure import WITH_STATEMENTS
 from oneleader.spec.parser import ItemText, ParseResult, build_parser, check_depth, locate_failure
@@ -39,7 +39,7 @@ LEADING_ON = {*expected.OPERATORS, "COMMA", "LPAR", "QMARK", "VBAR", "AT"} - {"I
 FILLERS = {"NAME": MISSING, "NUMBER": "1", "STRING": '""'}
 
 
-@dataclass(frozen=True)
+@immutable
 class Draft:
     """The part of a file that could be parsed.
 

@@ -7,7 +7,7 @@ Here only the constructor is compiled, and the classes share the code of the oth
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import MISSING, FrozenInstanceError, dataclass, field, fields
+from dataclasses import KW_ONLY, MISSING, Field, FrozenInstanceError, dataclass, field, fields, is_dataclass
 from operator import attrgetter
 from typing import Any, NoReturn, TypeVar, dataclass_transform
 
@@ -16,14 +16,13 @@ T = TypeVar("T")
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def immutable(cls: type[T]) -> type[T]:
-    """Turn a class into a dataclass that behaves like one with `frozen=True`.
-
-    Raises:
-        TypeError: The class has `__post_init__`, or a field with an option other than `default`, `compare` and `repr`.
-            Use `dataclass` for such a class.
-    """
+    """Turn a class into a dataclass that behaves like one with `frozen=True`."""
+    if _needs_standard_constructor(cls):
+        return dataclass(frozen=True)(cls)
     cls.__doc__ = cls.__doc__ or cls.__name__  # Otherwise `dataclass` formats the signature, which is slow.
-    result: Any = dataclass(init=False, eq=False, repr=False)(cls)
+    # `frozen` compiles two more methods, but `dataclass` requires it of a class with a frozen base.
+    result: Any = dataclass(init=False, eq=False, repr=False, frozen=is_dataclass(cls))(cls)
+    result.__dataclass_params__.frozen = True
     get_key = _make_tuple_getter([attribute.name for attribute in fields(result) if attribute.compare])
 
     def is_equal(self: object, other: object) -> Any:
@@ -46,13 +45,22 @@ def immutable(cls: type[T]) -> type[T]:
     return cls
 
 
+def _needs_standard_constructor(cls: type) -> bool:
+    """Return whether a class uses a feature of `dataclass` that `_compile_constructor` lacks."""
+    declared = (value for value in vars(cls).values() if isinstance(value, Field))
+    inherited = getattr(cls, "__dataclass_fields__", {}).values()
+    return (
+        hasattr(cls, "__post_init__")
+        or any(annotation in (KW_ONLY, "KW_ONLY") for annotation in cls.__annotations__.values())
+        or any(
+            item.default_factory is not MISSING or item.kw_only is True or not item.init or item.hash is not None
+            for item in (*declared, *inherited)
+        )
+    )
+
+
 def _compile_constructor(cls: Any) -> Any:
     attributes = fields(cls)
-    if hasattr(cls, "__post_init__") or any(
-        item.default_factory is not MISSING or item.kw_only or not item.init or item.hash is not None
-        for item in attributes
-    ):
-        raise TypeError(f"{cls.__name__} uses a feature of `dataclass` that `immutable` does not support")
     defaults = {item.name: item.default for item in attributes if item.default is not MISSING}
     parameters = [f"{item.name}={item.name}" if item.name in defaults else item.name for item in attributes]
     body = "; ".join(f"__set(self, {item.name!r}, {item.name})" for item in attributes) or "pass"

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 
 from oneleader.spec.environment import NetworkStep, ProcessStep, steps_of_faults
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Property, Protocol
 from oneleader.spec.types import Value
 
 
-@dataclass(frozen=True)
+@immutable
 class Caps:
     """The maximum value of every `nat` in an instance.
 
@@ -27,7 +28,7 @@ class Caps:
     declared: Mapping[tuple[str, str], int] = field(default_factory=dict)
 
 
-@dataclass(frozen=True)
+@immutable
 class Instance:
     """A protocol together with the parameters that make its state space finite.
 

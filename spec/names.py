@@ -13,6 +13,7 @@ from oneleader.spec import syntax, types
 from oneleader.spec.compound import CompoundType, Shape
 from oneleader.spec.diagnostics import Diagnostic, find_similar_name, suggest_name
 from oneleader.spec.foreign import NAMES, suggest_native_name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CoveragePoint, Definition, Expression, Local, Message, ProcessKind
 from oneleader.spec.source import Source, Span
 
@@ -361,7 +362,7 @@ def _get_number_value(tree: syntax.Expression) -> int:
     return tree.value
 
 
-@dataclass(frozen=True)
+@immutable
 class Context:
     """The scope of an expression: the variables and locals that it can see, and the constructs that it can use.
 

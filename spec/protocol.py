@@ -10,7 +10,7 @@ shadowing. A "kind" is a process type, such as `node`.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import Enum
 from typing import assert_never
 
@@ -1006,7 +1006,7 @@ class CoveragePoint:
     span: Span = _span_field()
 
 
-@dataclass(frozen=True)
+@immutable
 class Protocol:
     """A complete, type-checked spec."""
 

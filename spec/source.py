@@ -7,6 +7,8 @@ import re
 from dataclasses import dataclass
 from functools import cached_property
 
+from oneleader.spec.immutable import immutable
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Span:
@@ -26,7 +28,7 @@ NOWHERE = Span(0, 0, 0, 0)
 """The span of anything that has no source text, such as the built-in definition of a quorum."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Source:
     """The text of a spec and its display name, which is usually a path."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from itertools import chain, count
 
 from oneleader.codegen.python.module import Module
@@ -13,6 +12,7 @@ from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
 from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
 from oneleader.spec.types import BoolType, EnumType, IntType
 
@@ -33,7 +33,7 @@ FILES = {
 TEMPLATES = create_environment("oneleader.codegen.deployment")
 
 
-@dataclass(frozen=True)
+@immutable
 class Group:
     """The processes of one type: their number, the name of their StatefulSet, and the prefix of their host names."""
 
@@ -43,7 +43,7 @@ class Group:
     host: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Timer:
     """A timer of a process type, with its duration in the spec."""
 
@@ -52,7 +52,7 @@ class Timer:
     kind: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Deployment:
     """The variables of the deployment templates."""
 

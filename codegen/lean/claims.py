@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple
 
 from oneleader.codegen.instance import select_properties
@@ -26,13 +26,14 @@ from oneleader.codegen.lean.text import (
     set_of,
 )
 from oneleader.spec import types
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.protocol import IN_EVERY_STATE, Leader, Property, PropertyKind
 
 RECORDED = "leaders_are_recorded"
 
 
-@dataclass(frozen=True)
+@immutable
 class Claim:
     """A property, with its name in the spec (`key`) and in Lean (`name`).
 

@@ -6,7 +6,7 @@ A value is coerced to the expected type, so `p` becomes `some p` where an option
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import assert_never
 
 from oneleader.codegen.inline import free_locals, inline_definitions
@@ -39,6 +39,7 @@ from oneleader.codegen.lean.text import (
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.conditions import conjuncts
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.protocol import Protocol
@@ -52,7 +53,7 @@ SIGNS = {
 }
 
 
-@dataclass(frozen=True)
+@immutable
 class Context:
     """The context of an expression: the state, the names of `self` and the locals, and the identifier allocator.
 

@@ -31,6 +31,7 @@ from oneleader.spec.environment import (
     StateLoss,
     steps_of_faults,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
@@ -48,7 +49,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class StepConstructor:
     """A constructor of `Step`: its name, its parameters, its preconditions and the resulting state."""
 

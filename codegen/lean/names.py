@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.codegen.instance import InexpressibleError, Names, enumeration_owner, list_enumerations
 from oneleader.codegen.lean.text import KEYWORDS
 from oneleader.spec.environment import may_be_down, may_be_split
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Definition, Fault, Neighbour, Protocol
@@ -36,7 +36,7 @@ OWN = frozenset(
 """The names that every generated file may use."""
 
 
-@dataclass(frozen=True)
+@immutable
 class LeanNames:
     """The Lean names for everything in a spec.
 

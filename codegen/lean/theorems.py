@@ -7,17 +7,18 @@ rejects the file if it cannot.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from oneleader.codegen.lean.claims import RECORDED, Claim
 from oneleader.codegen.lean.constants import name_given_classes
 from oneleader.codegen.lean.handlers import HandlerOutput, StepConstructor
 from oneleader.codegen.lean.names import LeanNames
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint
 from oneleader.spec.types import MapType, NatType, SetType, count_of
 
 
-@dataclass(frozen=True)
+@immutable
 class ProofHints:
     """Untrusted hints for the proofs.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple, assert_never
 
 from oneleader.codegen.inline import free_locals, inline_definitions, is_scalar, kind_of, walk
@@ -35,11 +35,12 @@ from oneleader.codegen.murphi.values import (
     select_value,
 )
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.types import MapType, SetType, Type, is_number
 
 
-@dataclass(frozen=True)
+@immutable
 class Scope:
     """The context of an expression: the process that `self` denotes, the locals, and the identifier allocator.
 

@@ -7,7 +7,6 @@ records. All three representations are canonical, so state counts match those of
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.codegen.instance import compute_link_capacity
@@ -33,12 +32,13 @@ from oneleader.codegen.murphi.statements import (
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare
 from oneleader.codegen.murphi.values import MapCode, OptionCode, SetCode, ValueCode, read_variable
 from oneleader.spec import types
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Message, Protocol
 
 Lines = list[str]
 
 
-@dataclass(frozen=True)
+@immutable
 class Arrival:
     """The parts of a rule that receives a message.
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+
+from oneleader.spec.immutable import immutable
 
 ATOM, SUM, COMPARISON, CONJUNCTION, DISJUNCTION, OTHER = range(6)
 
 
-@dataclass(frozen=True)
+@immutable
 class Code:
     """The source of a scalar expression and its precedence level. A higher level binds less tightly."""
 

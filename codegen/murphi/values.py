@@ -7,14 +7,14 @@ and a value, and a map by a function from keys to entries. Only a scalar is a si
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare, conditional, negate
 from oneleader.spec import types
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class OptionCode:
     """An optional value. `value` is read only if `some` holds. `place` is the variable that stores it, if any."""
 
@@ -23,7 +23,7 @@ class OptionCode:
     place: str | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class SetCode:
     """A set, represented by its membership test. `place` is the array that stores it, if any."""
 
@@ -31,7 +31,7 @@ class SetCode:
     place: str | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class MapCode:
     entry: Callable[[Code], ValueCode]
     place: str | None = None

@@ -10,10 +10,10 @@ import json
 import re
 import zipfile
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.codegen.python.quoting import source_name
 from oneleader.spec.control_characters import replace_controls
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 REQUIRES = "msgspec>=0.19"
@@ -39,7 +39,7 @@ EPOCH = (1980, 1, 1, 0, 0, 0)
 """The timestamp of every file, which keeps the build reproducible. It is the earliest that a zip archive supports."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Wheel:
     """The name of a wheel, such as `raft-election`, and its version."""
 

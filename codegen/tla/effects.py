@@ -28,6 +28,7 @@ from oneleader.codegen.tla.expressions import (
     translate_expression,
 )
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
 from oneleader.spec.types import IntType, MapType, NatType, OptionType, Type, find_numeric_type
 
@@ -35,7 +36,7 @@ NOBODY = Text("{}")
 """The empty set of messages."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Assertion:
     """An assertion that must hold whenever a step is taken. `message` describes its failure."""
 

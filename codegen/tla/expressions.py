@@ -13,6 +13,7 @@ from typing import assert_never
 from oneleader.codegen.inline import inline_definitions, kind_of, walk
 from oneleader.codegen.instance import Names
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.types import Value
@@ -32,7 +33,7 @@ KEYWORDS = """ACTION ASSUME ASSUMPTION AXIOM BOOLEAN BY CASE CHOOSE CONSTANT CON
 """The names that TLA+ and its standard modules reserve, and the names that every export uses."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Text:
     """The source of a TLA+ expression and its precedence level.
 
@@ -102,7 +103,7 @@ class TlaNames:
         return Text(self.bound_names[what])
 
 
-@dataclass(frozen=True)
+@immutable
 class Context:
     """The context of an expression: the process that `self` denotes, the locals, and the identifier allocator.
 

@@ -9,7 +9,7 @@ history come late, and their elements are filtered before subsets are formed. Va
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.codegen.inline import inline_definitions, walk
 from oneleader.codegen.instance import compute_link_capacity
@@ -21,11 +21,12 @@ from oneleader.codegen.tla.properties import StateInvariant, translate_property
 from oneleader.codegen.tla.time import iter_clock_invariants
 from oneleader.codegen.tla.typing import NONE_OF, PROCESS, annotate
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.types import NatType, ProcessType, Type, find_numeric_type
 
 
-@dataclass(frozen=True)
+@immutable
 class InductionCheck:
     """A TLA+ module, with the TLC configurations for the initiation check and the consecution check."""
 
@@ -35,7 +36,7 @@ class InductionCheck:
     step: str
 
 
-@dataclass(frozen=True)
+@immutable
 class _Names:
     """The names of the operators that this module adds."""
 
@@ -50,7 +51,7 @@ class _Names:
     on_links: Mapping[str, str]
 
 
-@dataclass(frozen=True)
+@immutable
 class _Conjunct:
     """A conjunct of the invariant, and the variables that it reads."""
 

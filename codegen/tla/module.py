@@ -7,7 +7,6 @@ one. A bound is a condition on the next state. A failed assertion stops TLC thro
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 
 from oneleader.codegen.inline import list_called_definitions
 from oneleader.codegen.instance import (
@@ -43,13 +42,14 @@ from oneleader.codegen.tla.time import define_tick
 from oneleader.codegen.tla.world import define_fault_actions, start, translate_initial_value
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.protocol import ProcessKind
 
 BANNER_COLUMNS = 78
 
 
-@dataclass(frozen=True)
+@immutable
 class Export:
     """The parts of a TLA+ module.
 

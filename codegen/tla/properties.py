@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.codegen.instance import quorum_name, select_properties
 from oneleader.codegen.tla.actions import Lines, TlaModule, quote_source, set_of_values
 from oneleader.codegen.tla.expressions import Context, Text, binary, implies, translate_expression
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, Expression, Property, PropertyKind
 from oneleader.spec.types import BOOL, SetType
 
 
-@dataclass(frozen=True)
+@immutable
 class StateInvariant:
     """A state invariant.
 

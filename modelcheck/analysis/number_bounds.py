@@ -13,6 +13,7 @@ from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.protocol import Protocol
@@ -228,7 +229,7 @@ def _widen_computed(local: ir.Local, interval: Interval, ranges: _Ranges) -> Non
         ranges.grown.add(("local", local.identity))
 
 
-@dataclass(frozen=True)
+@immutable
 class _IntervalScope:
     """The intervals of everything that a process of one type can read. No explored state exceeds a declared bound."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from oneleader.modelcheck.diff.describe import explain_divergence
 from oneleader.modelcheck.diff.result import SearchResult
@@ -12,9 +11,10 @@ from oneleader.modelcheck.render.report import describe_bounds, describe_model_f
 from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeComparison:
     """The results at one size: the searches for runs that only the old protocol has, and that only the new one has."""
 

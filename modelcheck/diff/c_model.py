@@ -7,7 +7,7 @@ Each step of the first protocol is taken in both, and the search continues while
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.diff.product import ProductProtocol
 from oneleader.modelcheck.diff.trace_inclusion import build_initial_event
@@ -33,6 +33,7 @@ from oneleader.modelcheck.semantics.model import Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.environment import Flag
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Compare, Comparison, OnTimeout, ProcessKind, Protocol, Read, Self, TimerClock
 from oneleader.spec.types import ProcessType
 
@@ -48,7 +49,7 @@ OF_ITSELF = ReturnTemplates(
 """The exits of one protocol's handler. It returns a status and leaves its changes in the process's row."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _ProductEmission(EmitContext):
     """An emission that has `start` and `nothing` events even without handlers, because lost state is observable."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Status
@@ -10,9 +9,10 @@ from oneleader.modelcheck.diff.trace_inclusion import Event, InclusionProblem
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class DivergentRun:
     """A shortest run of `two.mine` that the other protocol lacks. They diverge at its last step.
 
@@ -57,7 +57,7 @@ def _is_same_state(first: State | None, second: State | None) -> bool:
     return first._replace(spent=(), led=frozenset()) == second._replace(spent=(), led=frozenset())
 
 
-@dataclass(frozen=True)
+@immutable
 class SearchResult:
     """The outcome and statistics of a search.
 

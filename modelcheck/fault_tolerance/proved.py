@@ -7,7 +7,6 @@ that is down restarts first, which leads to another reachable state.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
@@ -15,6 +14,7 @@ from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR
 from oneleader.modelcheck.search.checks import Options, build_model
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 REASONS = {
@@ -23,7 +23,7 @@ REASONS = {
 }
 
 
-@dataclass(frozen=True)
+@immutable
 class ProvedTolerance:
     """A `Survives` engine. `reference` shows that minorities never elect, and `search` is the fallback."""
 

@@ -38,15 +38,15 @@ Journal of the ACM 32(2), 1985). Election time is measured, not proved.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from enum import Enum
 from itertools import product
 
 from oneleader.modelcheck.semantics.model import Name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class Scenario:
     """The processes that are permanently `down`, and the `sides` within which the others can communicate.
 
@@ -70,7 +70,7 @@ class Answer(Enum):
     """For some reachable state, a bound or a limit ended the search before it found an election."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ScenarioResult:
     """The result of checking one scenario.
 

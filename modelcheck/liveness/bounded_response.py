@@ -17,7 +17,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from ctypes import POINTER, byref, c_uint32, c_uint64, c_void_p
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -57,6 +57,7 @@ from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.time_assumptions import describe_timing
 
@@ -188,7 +189,7 @@ def _declare_functions(of: CompiledModel) -> ctypes.CDLL:
 # Reconstructing the longest run --------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class _TimedEdges:
     """A view of the fault-free edges and each state's worst-case ticks, valid until the native search is freed."""
 
@@ -283,7 +284,7 @@ class _TimedEdges:
         return path[::-1]
 
 
-@dataclass(frozen=True)
+@immutable
 class _TraceBuilder:
     """Converts a path of packed states to a trace of the reference semantics."""
 

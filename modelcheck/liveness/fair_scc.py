@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import pairwise
 
 import numpy as np
@@ -37,7 +37,7 @@ Numbers = NDArray[np.uint32]
 Flags = NDArray[np.bool_]
 
 
-@dataclass(frozen=True)
+@immutable
 class Edges:
     """The edges of a graph, as parallel arrays. `target` is `BEYOND` for a step that exceeds a bound."""
 
@@ -58,7 +58,7 @@ class Edges:
         return selected
 
 
-@dataclass(frozen=True)
+@immutable
 class FairnessSets:
     """The fairness assumptions, as disjoint sets of weakly and strongly fair actions."""
 

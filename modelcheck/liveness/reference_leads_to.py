@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 
 import networkx as nx
 
@@ -25,13 +25,14 @@ from oneleader.modelcheck.semantics.evaluate import build_property_scope, evalua
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors
 from oneleader.spec.fairness import Fairness, Strength
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Expression, Property
 
 BEYOND = "beyond"
 """The target of a step that exceeds a bound."""
 
 
-@dataclass(frozen=True)
+@immutable
 class StateGraphs:
     """The complete state graphs of a model. Their nodes are states and `BEYOND`, and their edges carry actions.
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 
@@ -62,6 +62,7 @@ from oneleader.modelcheck.semantics.renaming import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 from oneleader.spec.time_assumptions import describe_timing
 
@@ -132,7 +133,7 @@ def _check_natively(
         return StaysResult(claim, None, "", spared, stopped=Status.MEMORY)
 
 
-@dataclass(frozen=True)
+@immutable
 class _SeedFinder:
     """Finds one steady state for each bottom SCC in which the condition is true of the first spared process."""
 

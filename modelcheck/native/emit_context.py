@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import assert_never
 
@@ -50,7 +50,7 @@ def emit_optional(is_enabled: bool, emit_body: Callable[[], str]) -> str:
         return ""
 
 
-@dataclass(frozen=True)
+@immutable
 class EmitContext:
     layout: Layout
     bounds: Bounds

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import assert_never
 
 from oneleader.modelcheck.native.history_variables import quantify_leaders, quantify_messages
@@ -13,11 +13,12 @@ from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_
 from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.types import MapType, OptionType
 
 
-@dataclass(frozen=True)
+@immutable
 class Context:
     """The C names that are in scope for an expression.
 

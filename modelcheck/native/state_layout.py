@@ -9,7 +9,6 @@ set.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
 from math import prod
@@ -138,7 +137,7 @@ class ProcessCode:
     first: int
 
 
-@dataclass(frozen=True)
+@immutable
 class Members:
     """Cell content that is a bitset of processes of type `kind`."""
 

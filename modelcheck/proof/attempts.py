@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, describe_sizes, expand_size, make_proof_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Protocol
 
 Tell = Callable[[str], None]
@@ -24,7 +25,7 @@ queries hold and are proved quickly.
 """
 
 
-@dataclass(frozen=True)
+@immutable
 class ProofOptions:
     """The options of a proof.
 

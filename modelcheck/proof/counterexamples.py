@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations, list_state_goals
@@ -31,6 +31,7 @@ from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
 
 PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
@@ -46,7 +47,7 @@ BMC_SECONDS = 20.0
 """The limits of the bounded model checking that runs if the spec's checks find no violation."""
 
 
-@dataclass(frozen=True)
+@immutable
 class InvariantGap:
     """The obligation that a counterexample to induction refutes.
 
@@ -63,7 +64,7 @@ class InvariantGap:
     broken: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Suggestion:
     """Clauses that exclude a counterexample to induction, and the bounds within which they always hold."""
 
@@ -72,7 +73,7 @@ class Suggestion:
     covers_all_checks: bool
 
 
-@dataclass(frozen=True)
+@immutable
 class ProofFailure:
     """The reason why a spec is not proved.
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
 from oneleader.modelcheck.proof.inference.search import Invariant
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -15,7 +14,7 @@ from oneleader.spec.typecheck import check
 INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
 
 
-@dataclass(frozen=True)
+@immutable
 class ProposedInvariant:
     """An invariant that a search has found, and that remains to be proved.
 

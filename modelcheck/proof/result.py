@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import (
@@ -24,10 +23,11 @@ from oneleader.modelcheck.proof.statements import (
 from oneleader.modelcheck.semantics.properties import (
     property_names,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class Proof:
     """The result of a proof attempt, successful or not.
 

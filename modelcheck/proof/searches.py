@@ -10,7 +10,7 @@ from __future__ import annotations
 import math
 import time
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, make_setting
@@ -26,6 +26,7 @@ from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_ne
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, find_singleton_kinds
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 LONG_CLAUSE_SEARCH_SECONDS = 120.0
@@ -38,7 +39,7 @@ MAX_REPAIRS = 4
 """The most times that an invariant is repaired after it has failed at a larger size."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Strategy:
     """One run of the invariant search.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 
 from oneleader.modelcheck.proof.encode.obligations import (
@@ -66,7 +66,7 @@ def combine_answers(answers: Collection[str]) -> str:
     return others[0] if others else UNSAT
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeProof:
     """The result for one size.
 
@@ -98,7 +98,7 @@ def render_obligation_files(
     return SizeProblem(None, setting, clauses).files(uses)
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeProblem:
     """The obligations of one size, with caches for their SMT-LIB text.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import product
 from typing import assert_never
@@ -27,6 +27,7 @@ from oneleader.modelcheck.semantics.model import Name, Step, StepKind
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.spec.environment import RECOVERY, Flag, ProcessStep, StateLoss, may_be_down, steps_of_faults
 from oneleader.spec.founders import kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Expression, Fault, Handler, Local, Message, OnInput, OnMessage, OnStart, OnTimeout
 from oneleader.spec.types import (
     BoolType,
@@ -56,7 +57,7 @@ def name_timer_flag(timer: str) -> str:
     return f"{timer} is armed"
 
 
-@dataclass(frozen=True)
+@immutable
 class SymbolicSend:
     """A message that is sent to one process if `when` holds."""
 
@@ -66,7 +67,7 @@ class SymbolicSend:
     carries: FlatValue
 
 
-@dataclass(frozen=True)
+@immutable
 class Move:
     """A symbolic step whose process is left open.
 
@@ -81,7 +82,7 @@ class Move:
     fault: Fault | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class Process:
     """An arbitrary process of one type in an arbitrary state."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.modelcheck.semantics.properties import (
@@ -15,6 +14,7 @@ from oneleader.modelcheck.semantics.properties import (
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.identity import type_form
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
@@ -29,7 +29,7 @@ class RefinementMappingError(Exception):
         self.reasons = reasons
 
 
-@dataclass(frozen=True)
+@immutable
 class Pair:
     """A spec, its core and the refinement mapping.
 

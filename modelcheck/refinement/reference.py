@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.refinement.pair import Pair
@@ -22,6 +22,7 @@ from oneleader.modelcheck.semantics.reference import (
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.environment import may_be_down
 from oneleader.spec.founders import assign_founders
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Protocol
 
 OF_NO_PROCESS = (StepKind.LOSE, StepKind.PARTITION, StepKind.HEAL)
@@ -54,7 +55,7 @@ def initialize_process(model: Model, name: Name, process: ProcessState) -> Event
     return on_start(model, name, crash_process(model, model.kinds[name.kind], process, disk=True, up=True))
 
 
-@dataclass(frozen=True)
+@immutable
 class ModelPair:
     """Models of the full spec and the core, with the same processes and initial members."""
 
@@ -132,7 +133,7 @@ def build_model_pair(pair: Pair, size: int, founders: frozenset[int] | None = No
     )
 
 
-@dataclass(frozen=True)
+@immutable
 class UnmatchedStep:
     """A step that the core cannot match. `step` is None for initialization, and `run` ends with the step if known."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property, partial
 
 import z3
@@ -23,6 +23,7 @@ from oneleader.modelcheck.refinement.reference import (
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, StepKind
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps
 from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE
 from oneleader.spec.types import BOOL, ProcessType, Type, Value
 
@@ -31,7 +32,7 @@ class SolverTimeoutError(Exception):
     """The solver did not answer within the time limit."""
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeResult:
     """The result for `size` processes of each type.
 
@@ -73,7 +74,7 @@ def _check_size(pair: Pair, size: int, seconds: float, cache_key: str) -> SizeRe
     return SizeResult(size, steps, tuple(invariants))
 
 
-@dataclass(frozen=True)
+@immutable
 class _RefinementQueries:
     """The refinement queries for one process type."""
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
 from oneleader.modelcheck.refinement.reference import build_model_pair, find_unmatched_step
 from oneleader.modelcheck.refinement.smt_check import SizeResult, check_refinement_at_size
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, property_names
+from oneleader.spec.immutable import immutable
 
 MAX_SEARCH_STATES = 3000
 """The number of states to search for a run that takes a step the core cannot match."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Recovery:
     """A `recovers` property and the sizes for which it is proved, provided that the abstract spec's properties are."""
 
@@ -23,7 +24,7 @@ class Recovery:
     sizes: tuple[int, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class Refinement:
     """The results for each size, up to the first at which refinement is not proved.
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from statistics import fmean
 
 from oneleader.modelcheck.render.state_graph import StateGraph
 from oneleader.modelcheck.render.xml_text import escape
 from oneleader.modelcheck.traces.wrapping import wrap_text
+from oneleader.spec.immutable import immutable
 
 # All lengths in pixels.
 MARGIN_PIXELS = 30
@@ -48,7 +48,7 @@ HEAD = (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Box:
     """The centre and size of a drawn state."""
 
@@ -215,7 +215,7 @@ def _draw_edges(graph: StateGraph, boxes: dict[int, Box], show_labels: bool) -> 
     yield from (f'<text class="step" x="{w.x:.1f}" y="{w.y + 3:.1f}">{escape(w.text)}</text>' for w in labels)
 
 
-@dataclass(frozen=True)
+@immutable
 class _Label:
     """An edge label and the position of its centre."""
 

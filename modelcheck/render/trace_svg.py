@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.modelcheck.render.xml_text import escape
@@ -18,6 +17,7 @@ from oneleader.modelcheck.traces.describe import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.traces.wrapping import wrap_list, wrap_text
+from oneleader.spec.immutable import immutable
 
 # All lengths in pixels.
 CHARACTER_PIXELS = 7.3
@@ -109,7 +109,7 @@ def render_trace_svg(trace: Trace) -> str:
     return "\n".join(lines) + "\n"
 
 
-@dataclass(frozen=True)
+@immutable
 class HorizontalLayout:
     """The horizontal layout: the x coordinates of the lifelines and of the descriptions, and the total width."""
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, TypeVar, assert_never
 
 import msgspec
@@ -41,6 +41,7 @@ from oneleader.spec.clocks import with_clocks
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.founders import assign_founders, find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import parse_fairness, parse_faults, parse_timing
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.settings import MAX_SIZE
@@ -60,7 +61,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class SavedStep:
     """A step and its claimed outcome, as recorded in a trace file."""
 
@@ -70,7 +71,7 @@ class SavedStep:
     sent: tuple[Packet, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class SavedTrace:
     """A parsed trace that has not been replayed yet. `shows` names the property it claims to violate or witness."""
 

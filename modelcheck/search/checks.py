@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
@@ -62,6 +62,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.founders import assign_founders, expand_founder_choices, kind_of
+from oneleader.spec.immutable import immutable
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show_value
@@ -77,7 +78,7 @@ PROOF_INVARIANT_SECONDS = 5.0
 """The time limit in seconds for proof-only invariants, unless twice the time spent so far is longer."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Options:
     """The settings of a check.
 

@@ -7,12 +7,13 @@ Liveness properties are not monotonic in this way, and are not supported.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import combinations
 
 from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.spec.environment import is_covered
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Fault, FaultKind, Network, Protocol, Row
 
 OF_NETWORK = ("loss", "duplication", "reordering")
@@ -22,7 +23,7 @@ Cause = tuple[str, ...]
 """A set of faults, in spec syntax, that suffices to violate a property. It is empty if no fault is needed."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Causes:
     """The result of a fault analysis.
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import Enum
 from functools import cached_property
 from typing import Any, NamedTuple
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps, Instance
 from oneleader.spec.lint import reads_of_step
 from oneleader.spec.source import Span
@@ -165,7 +165,7 @@ class Successor(NamedTuple):
     sent: tuple[Packet, ...]
 
 
-@dataclass(frozen=True)
+@immutable
 class Model(Instance):
     """A protocol instance to explore. `only` names the properties to check, or is None for all of them."""
 

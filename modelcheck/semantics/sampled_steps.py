@@ -6,7 +6,6 @@ A novelty-guided search collects the steps, so that a few states are enough to c
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass
 from itertools import zip_longest
 from typing import NamedTuple, assert_never
 
@@ -31,6 +30,7 @@ from oneleader.modelcheck.semantics.reference import (
     process_state,
     take_initial_step,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import OnAction, OnInput
 
 SAME = {StepKind.DELIVER_AND_KEEP: StepKind.DELIVER, StepKind.RECOVER: StepKind.RESTART}
@@ -70,7 +70,7 @@ class Event(NamedTuple):
     step: Step
 
 
-@dataclass(frozen=True)
+@immutable
 class SampleSet:
     """The samples and the number of states they came from. `whole` is true if those are all reachable states."""
 

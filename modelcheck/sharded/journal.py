@@ -13,12 +13,13 @@ import struct
 import tempfile
 import zlib
 from contextlib import ExitStack
-from dataclasses import astuple, dataclass
+from dataclasses import astuple
 from pathlib import Path
 from typing import BinaryIO
 
 from oneleader.modelcheck.native.checkpoint import CheckpointError
 from oneleader.modelcheck.native.shard import PackedStates
+from oneleader.spec.immutable import immutable
 
 HEADER = json.dumps({"format": "oneleader-levels", "version": 1}).encode() + b"\n"
 NOTE = 0
@@ -26,7 +27,7 @@ NOTE = 0
 _RECORD, _SUM = struct.Struct("<IIIQ"), struct.Struct("<I")
 
 
-@dataclass(frozen=True)
+@immutable
 class JournalRecord:
     """A record of `length` bytes of one level's states, from shard `part` of `parts`. `at` is its file offset."""
 

@@ -26,6 +26,7 @@ from oneleader.modelcheck.sharded.replication import ReplicaMap
 from oneleader.modelcheck.sharded.totals import Totals
 from oneleader.modelcheck.sharded.worker import Round, Task
 from oneleader.modelcheck.sharded.worker_pool import Promise, WorkerLostError, WorkerPool
+from oneleader.spec.immutable import immutable
 
 T = TypeVar("T")
 
@@ -36,7 +37,7 @@ MAX_WORKER_FAILURES = 5
 """The search gives up after this many worker failures without completing a new level."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Distribution:
     """The workers of a search and the directory for their files. If `folder` is None, each worker chooses its own."""
 

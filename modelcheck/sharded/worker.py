@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 import tempfile
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit, is_in_memory
 from oneleader.modelcheck.native.engine import Words
 from oneleader.modelcheck.native.shard import PackedStates, Shard, ShardStatistics
 from oneleader.modelcheck.sharded.journal import Journal, JournalRecord
+from oneleader.spec.immutable import immutable
 
 BATCH_BYTES = 16 << 20
 """The maximum size of the batch that a worker produces for each other worker in one round."""
@@ -22,7 +23,7 @@ MAX_BATCHES_PER_SECOND = 2000
 FOR_LARGE_FILES = Path("/var/tmp")
 
 
-@dataclass(frozen=True)
+@immutable
 class Task:
     """The configuration of a worker.
 
@@ -39,7 +40,7 @@ class Task:
     folder: Path | None
 
 
-@dataclass(frozen=True)
+@immutable
 class Round:
     """A worker's report after a round. `sent` is the size in bytes of its batch for each worker."""
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextvars import copy_context
-from dataclasses import dataclass
 from typing import Any, Protocol, Self
 
 from oneleader.modelcheck.sharded.worker import Worker
+from oneleader.spec.immutable import immutable
 
 POLL_INTERVAL_SECONDS = 0.1
 """The polling interval in seconds while waiting for results."""
@@ -21,7 +21,7 @@ class WorkerLostError(Exception):
     """A worker or one of its results was lost."""
 
 
-@dataclass(frozen=True)
+@immutable
 class WorkerPlacement:
     """The machine that a worker runs on, and its number of threads."""
 
@@ -60,7 +60,7 @@ class WorkerPool(Protocol):
         ...
 
 
-@dataclass(frozen=True)
+@immutable
 class _LocalPromise:
     future: Future[Any]
     index: int | None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.semantics.model import Model, Name, ProcessState, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import process_at_first
@@ -26,6 +26,7 @@ from oneleader.modelcheck.trace_validation.trace_file import (
 from oneleader.modelcheck.traces.state_diff import describe_changes
 from oneleader.modelcheck.traces.step_text import describe_sends, describe_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import MapType
 
 CONTEXT_STEPS = 12
@@ -34,7 +35,7 @@ MAX_LISTED_STEPS = 20
 """The maximum number of enabled steps that are listed. Recently sent messages are preferred."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Refusal:
     """The explanation of a rejected step.
 

@@ -140,7 +140,7 @@ class History:
     runs: Sequence[Run]
 
 
-@dataclass(frozen=True)
+@immutable
 class Traces:
     """The histories of the processes of one cluster. `sizes` follows the order of the protocol's process types."""
 

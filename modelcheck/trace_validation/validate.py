@@ -7,7 +7,6 @@ used. A step is therefore rejected only if all steps that causally precede it we
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass
 
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.trace_validation.causal_order import (
@@ -22,10 +21,11 @@ from oneleader.modelcheck.trace_validation.mismatch import Refusal, explain_reje
 from oneleader.modelcheck.trace_validation.missing_steps import gather_unsent, make_up, needs_unrecorded_step
 from oneleader.modelcheck.trace_validation.trace_file import Traces
 from oneleader.modelcheck.traces.step_text import describe_step
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class LostStep:
     """An unrecorded step that must have occurred after the line `after`."""
 
@@ -33,7 +33,7 @@ class LostStep:
     description: str
 
 
-@dataclass(frozen=True)
+@immutable
 class ValidationResult:
     """The result of trace validation.
 

@@ -44,7 +44,7 @@ class TimerSet:
     armed: Mapping[str, logic.Term]
 
 
-@dataclass(frozen=True)
+@immutable
 class OptionalProcess(Members):
     """An optional process, which is a number or `None`. Any other `Members` value is a `frozenset`."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
@@ -15,11 +15,12 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError
 
 
-@dataclass(frozen=True)
+@immutable
 class ScenarioResult:
     """The result of checking one upgrade scenario. Handlers that never run within the bounds do not affect it."""
 
@@ -41,7 +42,7 @@ class ScenarioResult:
         return self.decisive.trace
 
 
-@dataclass(frozen=True)
+@immutable
 class Upgrade:
     """The results of an upgrade check. Scenarios that were not checked are None.
 

@@ -8,7 +8,7 @@ because no node restarts then. Messages that were in flight before an upgrade re
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.upgrades.merge_specs import QUORUM, Sides, conjoin, rename_apart
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
@@ -49,7 +49,7 @@ CHECK = "upgrade"
 SOMEBODY_CAN_LEAD = "somebody_can_lead"
 
 
-@dataclass(frozen=True)
+@immutable
 class World:
     """The environment of the mixed cluster. None for `network` or `faults` selects what both specs allow.
 

@@ -8,7 +8,7 @@ the final proof is about the mixed cluster's own spec.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
@@ -20,6 +20,7 @@ from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.spec import syntax
 from oneleader.spec.format import format_declaration
+from oneleader.spec.immutable import immutable
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -31,7 +32,7 @@ WANTED = ProofOptions(sizes=(None,), search_seconds=300.0)
 Tell = Callable[[str], None]
 
 
-@dataclass(frozen=True)
+@immutable
 class ProofAttempt:
     """The result of a proof attempt. If it succeeded, `reason` is empty and `protocol` includes the invariant."""
 

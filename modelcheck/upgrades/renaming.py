@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Any, TypeVar
 
 from oneleader.spec import syntax
@@ -16,7 +16,7 @@ Part = TypeVar("Part")
 Names = Mapping[str, str]
 
 
-@dataclass(frozen=True)
+@immutable
 class Renaming:
     """Maps from old names to new ones, by namespace. Process types are never renamed.
 

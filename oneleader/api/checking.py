@@ -9,7 +9,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -31,6 +31,7 @@ from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.spec.diagnostics import suggest_name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network, parse_timing
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Check, Protocol
@@ -147,7 +148,7 @@ def check(
     return result
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckPlan:
     """A validated request. `deadline` is a time of `time.monotonic`; `beyond_seconds` is the time for larger bounds."""
 
@@ -158,7 +159,7 @@ class CheckPlan:
     beyond_seconds: float = 0.0
 
 
-@dataclass(frozen=True)
+@immutable
 class Listener:
     """The callbacks of `run_checks`.
 

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Literal
 
 from oneleader.api.errors import InputError, public
 from oneleader.codegen.instance import describe_omission
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.overrides import check_from, parse_faults, parse_timing
 from oneleader.spec.protocol import PropertyKind, Protocol
 
 
-@dataclass(frozen=True)
+@immutable
 class ExportResult:
     """The result of `export`.
 

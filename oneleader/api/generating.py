@@ -7,7 +7,7 @@ import shutil
 import tempfile
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -33,6 +33,7 @@ from oneleader.modelcheck.proof.scope import describe_sizes, make_untimed_settin
 from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
 from oneleader.modelcheck.translation_validation.validate import SIZES, Difference, find_differences
 from oneleader.modelcheck.translation_validation.wiring import Names
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 SECONDS = 10.0
@@ -41,7 +42,7 @@ MARK, MARKED = "messages.py", re.compile(rb"^(?:Generated|Emitted) from .* by On
 """A directory is a previously generated package if it has this file with this line in it."""
 
 
-@dataclass(frozen=True)
+@immutable
 class GeneratedPackage:
     """The files of a package by name, with the sizes that they were proved for, the solver and the time taken."""
 
@@ -66,7 +67,7 @@ def _summarize_sizes(sizes: str) -> str:
     return sizes
 
 
-@dataclass(frozen=True)
+@immutable
 class GenerateResult:
     """The result of `generate`.
 

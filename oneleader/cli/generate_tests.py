@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
 
 from oneleader.cli.console import exit_on_error, fail, write, write_bytes
 from oneleader.cli.sampled_steps import sample_reference_steps, select_models
 from oneleader.codegen.testing.files import PackageLocation, Steps, describe_sizes, file_names, render_suite
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 MARK = "by Oneleader"
@@ -20,7 +20,7 @@ TAKEN = sys.stdlib_module_names | {"msgspec", "pytest", "hypothesis", "conftest"
 """Reserved package names, which would shadow a module that the tests import."""
 
 
-@dataclass(frozen=True)
+@immutable
 class SuitePlan:
     """A validated plan for a test suite: its directory, the package under test and the models to take steps from."""
 

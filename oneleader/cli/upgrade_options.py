@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import dataclass
 
 from click.exceptions import Exit
 
@@ -18,11 +17,12 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.check import Upgrade, ask
 from oneleader.modelcheck.upgrades.mixed_cluster import World
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError, is_founded_anew, parse_initializers
 
 
-@dataclass(frozen=True)
+@immutable
 class VerifiedUpgrade:
     """A verified upgrade from an older spec. `back` is true if rollback is safe too."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import pickle
 from dataclasses import FrozenInstanceError, dataclass, field, replace
 from itertools import product
@@ -55,11 +56,24 @@ def test_explicit_methods_are_preserved() -> None:
 
 
 @pytest.mark.parametrize("option", [{"default_factory": int}, {"kw_only": True}, {"init": False}, {"hash": False}])
-def test_unsupported_field_options_are_rejected(option: dict[str, Any]) -> None:
-    with pytest.raises(TypeError, match="does not support"):
-        immutable(type("Node", (), {"__annotations__": {"x": "int"}, "x": field(**option)}))
+def test_field_options_match_frozen_dataclass(option: dict[str, Any]) -> None:
+    actual, expected = (
+        decorate(type("Node", (), {"__annotations__": {"x": "int"}, "x": field(**option)}))
+        for decorate in (immutable, dataclass(frozen=True))
+    )
+    assert inspect.signature(actual) == inspect.signature(expected)
+    assert repr(actual.__dataclass_params__) == repr(expected.__dataclass_params__)
 
 
-def test_post_init_is_rejected() -> None:
-    with pytest.raises(TypeError, match="does not support"):
-        immutable(type("Node", (), {"__post_init__": lambda _: None}))
+def test_post_init_runs() -> None:
+    calls = []
+    immutable(type("Node", (), {"__post_init__": lambda _: calls.append(1)}))()
+    assert calls == [1]
+
+
+@pytest.mark.parametrize("decorate", [immutable, dataclass(frozen=True)])
+def test_subclass_is_frozen(decorate: Any) -> None:
+    point = decorate(type("Point3", (Point,), {"__annotations__": {"z": "int"}, "z": 3}))(1)
+    assert (point.x, point.y, point.z) == (1, 2, 3)
+    with pytest.raises(FrozenInstanceError):
+        point.z = 4

@@ -8,7 +8,6 @@ where possible.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, assert_never
@@ -27,6 +26,7 @@ from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, Sta
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec import types
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import OnAction, OnInput, OnTimeout, ProcessKind
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class DecodeError(Exception):
     """
 
 
-@dataclass(frozen=True)
+@immutable
 class Counterexample:
     """A trace of at most one step, from a state that satisfies the invariant to a violation of `broken`.
 

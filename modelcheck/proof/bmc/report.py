@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Annotated, Any, Literal, assert_never
 
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Outcome
@@ -40,6 +39,7 @@ from oneleader.modelcheck.semantics.properties import (
     property_names,
     quorum_definitions,
 )
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.time_assumptions import describe_timing
 
@@ -55,7 +55,7 @@ EXIT_STATUS = {
 NOT_ASKED = "not asked"
 
 
-@dataclass(frozen=True)
+@immutable
 class Instance:
     """The result for one size.
 

@@ -19,7 +19,7 @@ import json
 import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from errno import ENOTDIR
 from os import strerror
 from pathlib import Path
@@ -45,6 +45,7 @@ from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import list_unproved_claims
 from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network
 
 FORMAT = "oneleader-proof"
@@ -54,7 +55,7 @@ RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
 
 
-@dataclass(frozen=True)
+@immutable
 class CertificateOptions:
     """The optional parts of a certificate.
 

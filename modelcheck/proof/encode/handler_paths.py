@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
@@ -39,7 +39,7 @@ class SendEffect:
     carries: Callable[[logic.Term], tuple[logic.Term, ...]]
 
 
-@dataclass(frozen=True)
+@immutable
 class HandlerState:
     """The symbolic state of a process inside a handler, under the path condition `path`.
 

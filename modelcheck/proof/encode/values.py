@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
@@ -34,7 +33,7 @@ from oneleader.spec.types import (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Members:
     """A set of processes, or an optional process, which is a set with at most one member."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property, reduce
 from typing import Any
 
@@ -17,12 +17,13 @@ from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.fields import with_parts
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 
 MAX_NARROW_RANGE = 4
 
 
-@dataclass(frozen=True)
+@immutable
 class Sample:
     """A reachable state, indexed for fast evaluation of atoms.
 
@@ -51,7 +52,7 @@ Filling = ir.Local | ir.Constant | None
 """The pattern for a message argument: a variable, a constant, or None as a wildcard."""
 
 
-@dataclass(frozen=True)
+@immutable
 class MessagePattern:
     """The pattern of the in-flight message that an atom describes.
 
@@ -67,7 +68,7 @@ class MessagePattern:
     is_beside: bool = False
 
 
-@dataclass(frozen=True)
+@immutable
 class Atom:
     """An atomic predicate of candidate clauses.
 

@@ -19,6 +19,7 @@ from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQ
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.small_world import Truths
+from oneleader.spec.immutable import immutable
 
 ProgressCallback = Callable[[str], None]
 MAX_CLAUSES_PER_CTI = 20
@@ -40,7 +41,7 @@ def _is_detour(aim: ProofGoal, part: InvariantPart) -> bool:
     return False
 
 
-@dataclass(frozen=True)
+@immutable
 class WorldStep:
     """The indices of a world and of one of its steps, and the step's name."""
 
@@ -49,7 +50,7 @@ class WorldStep:
     name: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Checkpoint:
     """A checkpoint of the search, including what its source has `learned`. `exempt` has an entry for each world."""
 

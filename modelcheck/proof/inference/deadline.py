@@ -5,16 +5,16 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 
 from oneleader.modelcheck.base.timeout import interrupt_after
+from oneleader.spec.immutable import immutable
 
 
 class DeadlineExceededError(Exception):
     """The search has exceeded its deadline."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Deadline:
     """A point in time on the `time.monotonic` clock, which all processes of a machine share."""
 

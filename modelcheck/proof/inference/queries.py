@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.claims import claim_from_expression, encode_unchanged
 from oneleader.modelcheck.proof.encode.logic import disjunction, subterms
@@ -16,9 +16,10 @@ from oneleader.modelcheck.proof.inference.small_state import State, quantify_ove
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.modelcheck.semantics.properties import FAILURE
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class Goal:
     """A property that the invariant must imply."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, checkpoint_periodically, compute_cached, digest_key
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQ
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
+from oneleader.spec.immutable import immutable
 
 SAMPLED_SIZES = (1, 2, 3, 4, 5)
 """Quorums of 3 processes are so small that many clauses hold only there, and some hold for 3 and 4 but not for 5."""
@@ -26,7 +27,7 @@ SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool], ClauseSo
 """Creates a source from the settings, the singleton kinds, and whether clauses may mention past leaders."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Invariant:
     """An inferred invariant. `needs` maps a step name and a part or goal to the `parts` that suffice to prove it."""
 
@@ -34,7 +35,7 @@ class Invariant:
     needs: Mapping[tuple[str, InvariantPart], tuple[InvariantPart, ...]]
 
 
-@dataclass(frozen=True)
+@immutable
 class _Stage:
     """The size of a small world, and the goals that need no proof in it."""
 

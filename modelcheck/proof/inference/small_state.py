@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import product
 from typing import assert_never
 
@@ -27,6 +27,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 )
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
 
@@ -37,7 +38,7 @@ FURTHER = -2800
 """The identity of a variable that no clause binds."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _Instance:
     """A possible fact: the values of its variables and the literal that it is present."""
 

@@ -9,7 +9,6 @@ final proof rejects it.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from functools import partial
 from itertools import combinations, pairwise, product
 
@@ -37,6 +36,7 @@ from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit, act
 from oneleader.modelcheck.proof.encode.values import Members
 from oneleader.modelcheck.proof.inference.any_quorums import iter_intersection_axioms, list_possible_quorums
 from oneleader.modelcheck.proof.inference.bounded_numbers import OrderEncodingBuilder
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import (
     OnMessage,
 )
@@ -49,7 +49,7 @@ PAYLOAD_SLOTS = 3
 """The number of distinct payloads per message type, and of distinct tokens in the leader history."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Step:
     """A step whose literal `taken` implies that the post-state follows from the pre-state.
 

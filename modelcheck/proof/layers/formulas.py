@@ -6,9 +6,11 @@ A model that is written with these functions can be both proved and executed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import product
 from typing import Any, Protocol
+
+from oneleader.spec.immutable import immutable
 
 Value = Any
 """A `Formula`, or a Python value such as a truth value, a number or the name of a node."""
@@ -16,7 +18,7 @@ Function = Callable[..., Value]
 BOOL, INT, REAL = "Bool", "Int", "Real"
 
 
-@dataclass(frozen=True)
+@immutable
 class Formula:
     """An SMT-LIB term of any sort. Compare two values with `same`, not with `==`."""
 
@@ -47,7 +49,7 @@ class Formula:
         return call(">=", self, other)
 
 
-@dataclass(frozen=True)
+@immutable
 class Universal(Formula):
     """A formula that is quantified over `sorts`. Calling `body` gives an instance of it."""
 
@@ -135,7 +137,7 @@ class SymbolicUniverse:
         return Universal(f"(forall ({binders}) {formula.text})", tuple(sorts), body)
 
 
-@dataclass(frozen=True)
+@immutable
 class FiniteUniverse:
     """Sorts with the listed elements."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import MISSING, Field, dataclass, fields
+from dataclasses import MISSING, Field, fields
 from inspect import cleandoc
 from pathlib import Path
 from types import NoneType, UnionType
@@ -15,6 +15,8 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 
 import click
 from click.shell_completion import CompletionItem
+
+from oneleader.spec.immutable import immutable
 
 Completer = Callable[[Sequence[str], str], Iterable[CompletionItem]]
 """Returns the completions of an incomplete word, given the preceding arguments and that word."""
@@ -44,7 +46,7 @@ def parse_seconds(value: str | float) -> float:
         raise click.BadParameter(str(problem)) from None
 
 
-@dataclass(frozen=True)
+@immutable
 class Option:
     """A named command-line option.
 
@@ -62,7 +64,7 @@ class Option:
     complete: Completer | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class Argument:
     """A positional command-line argument."""
 

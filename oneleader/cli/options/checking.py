@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -24,12 +23,13 @@ from oneleader.cli.options.shared import (
     declared_checks,
     json_option,
 )
+from oneleader.spec.immutable import immutable
 
 ENGINES = ("auto", "native", "python")
 REDUCTIONS = ("symmetry", "dead-variables", "dead-messages", "always-armed", "partial-order")
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckOptions:
     """Model-check a spec and show the shortest counterexample.
 
@@ -177,7 +177,7 @@ class CheckOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class BmcOptions:
     """Search for a short counterexample with an SMT solver.
 
@@ -216,7 +216,7 @@ class BmcOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class MutateOptions:
     """Mutation-test the properties of a spec.
 
@@ -259,7 +259,7 @@ class MutateOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class LeaseOptions:
     """Check the lease settings of Kubernetes, etcd and others.
 

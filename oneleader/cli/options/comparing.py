@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -16,6 +16,7 @@ from oneleader.cli.options.shared import (
     json_option,
     spec_argument,
 )
+from oneleader.spec.immutable import immutable
 
 Observe = Annotated[
     tuple[str, ...],
@@ -27,7 +28,7 @@ Observe = Annotated[
 ]
 
 
-@dataclass(frozen=True)
+@immutable
 class DiffOptions:
     """Find a run that only one of two specs allows.
 
@@ -58,7 +59,7 @@ class DiffOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class UpgradeOptions:
     """Check a rolling upgrade from one spec to another.
 

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import PROGRESS, complete_specs, json_option
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class TryOptions:
     """Test your own program's leader election under faults.
 

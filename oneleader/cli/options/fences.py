@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.options.builder import Argument, Option
+from oneleader.spec.immutable import immutable
 
 HTTP_LISTENS = "127.0.0.1:8200"
 POSTGRES_LISTENS = "127.0.0.1:6432"
 
 
-@dataclass(frozen=True)
+@immutable
 class FenceOptions:
     """Reject writes from a deposed leader.
 

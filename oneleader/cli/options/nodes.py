@@ -28,6 +28,7 @@ from oneleader.cli.options.shared import (
     json_option,
     spec_argument,
 )
+from oneleader.spec.immutable import immutable
 
 PRODUCTION = Path("production")
 ToDeploy = Annotated[Path, spec_argument("A spec file, or the name of a built-in spec.", "production")]
@@ -114,7 +115,7 @@ class BundleOptions:
     quiet: Quiet = False
 
 
-@dataclass(frozen=True)
+@immutable
 class DemoOptions:
     """Run a local cluster, and kill, pause or isolate its nodes.
 
@@ -132,7 +133,7 @@ class DemoOptions:
     ] = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class RunOptions:
     """Run a command only while this host is the leader.
 
@@ -209,7 +210,7 @@ class RunOptions:
     verbose: Annotated[bool, Option("Log debug messages.")] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class ValidateTraceOptions:
     """Check the traces of real nodes against the spec.
 
@@ -245,7 +246,7 @@ class ValidateTraceOptions:
     as_json: Annotated[bool, json_option("validate-trace")] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class SimulateOptions:
     """Test generated nodes in a deterministic simulation.
 
@@ -331,7 +332,7 @@ class SimulateOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class CompareOptions:
     """Compare the fault tolerance and cost of cluster sizes.
 
@@ -422,7 +423,7 @@ class CompareOptions:
     progress: Annotated[bool | None, PROGRESS] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class TuneOptions:
     """Find election timeouts for your network.
 

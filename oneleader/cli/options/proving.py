@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -19,9 +18,10 @@ from oneleader.cli.options.shared import (
     json_option,
     spec_argument,
 )
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class ProveOptions:
     """Prove safety for any number of nodes.
 
@@ -94,7 +94,7 @@ class ProveOptions:
     quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class RecheckOptions:
     """Verify a proof certificate with a second solver.
 
@@ -117,7 +117,7 @@ class RecheckOptions:
     as_json: Annotated[bool, json_option("recheck")] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class RefinesOptions:
     """Prove that a spec refines a more abstract spec.
 

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.options.builder import Option
 from oneleader.cli.options.shared import PROGRESS, Jobs, Resume, spec_argument
+from oneleader.spec.immutable import immutable
 
 ALL = "all"
 PARTS = ("checks", "refutations", "mistakes", "comparison", "simulation")
 FORMATS = ("html", "md", "pdf")
 
 
-@dataclass(frozen=True)
+@immutable
 class ReportOptions:
     """Write a report with proofs for a design review.
 

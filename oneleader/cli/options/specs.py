@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
 from oneleader.cli.formats import EXPORTERS
 from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import Faults, Spec, Timed, spec_argument
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class SpecsOptions:
     """List, print or copy the built-in specs.
 
@@ -27,7 +27,7 @@ class SpecsOptions:
     ] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class NewOptions:
     """Create a small spec with comments, as a starting point.
 
@@ -39,7 +39,7 @@ class NewOptions:
     out: Annotated[Path | None, Option("Write the spec to this new file.", metavar="FILE", shown="NAME.elect")] = None
 
 
-@dataclass(frozen=True)
+@immutable
 class ShowOptions:
     """Print a spec with syntax highlighting.
 
@@ -50,7 +50,7 @@ class ShowOptions:
     spec: Spec
 
 
-@dataclass(frozen=True)
+@immutable
 class FmtOptions:
     """Format specs.
 
@@ -65,7 +65,7 @@ class FmtOptions:
     check: Annotated[bool, Option("Change nothing, and exit with status 1 if a file is not formatted.")] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class LspOptions:
     """Run the language server for editors.
 
@@ -80,7 +80,7 @@ class LspOptions:
     ] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class ExportOptions:
     """Export a spec to TLA+, Murphi or Lean.
 
@@ -111,7 +111,7 @@ class ExportOptions:
     ] = False
 
 
-@dataclass(frozen=True)
+@immutable
 class CompletionOptions:
     """Print a shell completion script.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
 
@@ -11,9 +10,10 @@ from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
     Spec,
 )
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class ReplayOptions:
     """Replay a saved counterexample.
 
@@ -29,7 +29,7 @@ class ReplayOptions:
     format: Annotated[str, Option("Print the run in this format.", choices=TRACES)] = CHART
 
 
-@dataclass(frozen=True)
+@immutable
 class ExploreOptions:
     """Step through a spec and its counterexamples in the browser.
 
@@ -66,7 +66,7 @@ class ExploreOptions:
     ] = True
 
 
-@dataclass(frozen=True)
+@immutable
 class GraphOptions:
     """Write the state graph of a small model.
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 from textwrap import wrap as broken
 
 from rich.console import Group, RenderableType
@@ -13,6 +12,7 @@ from rich.text import Text
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.commentary import build_commentary
 from oneleader.tools.compare.number_format import (
     format_availability,
@@ -36,7 +36,7 @@ NOTHING = "-"
 PARTITIONS = "network partitions (group sizes; a group in brackets can elect a leader)"
 
 
-@dataclass(frozen=True)
+@immutable
 class Line:
     """A table row: its title, and functions that format the figure and the confidence interval for a size."""
 

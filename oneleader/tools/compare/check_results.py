@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.search.checks import Options, build_models
 from oneleader.modelcheck.search.resume import explore_resumably
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
 
 SEVERITY = (Answer.HOLDS, Answer.UNKNOWN, Answer.VIOLATED)
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckSummary:
     """The result of model checking one size.
 

@@ -7,12 +7,12 @@ intervals do not overlap.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from itertools import pairwise
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import describe_scenario
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.number_format import (
     format_availability,
@@ -27,7 +27,7 @@ from oneleader.tools.compare.result import Comparison, SizeResult
 from oneleader.tools.tune.estimates import Estimate
 
 
-@dataclass(frozen=True)
+@immutable
 class Difference:
     """One difference between two sizes, and whether the larger size is worse in that respect."""
 

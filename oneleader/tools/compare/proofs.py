@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
@@ -11,6 +10,7 @@ from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
 
@@ -18,7 +18,7 @@ SEARCH_SECONDS = 90.0
 """The time limit for finding an invariant when the user has not asked for a proof."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Proofs:
     """The status of safety for each size that was attempted, and the recovery proofs."""
 

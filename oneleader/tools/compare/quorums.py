@@ -6,14 +6,14 @@ Both are found by evaluating the spec's quorum definition on sets of processes i
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from itertools import combinations
 
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import is_quorum, quorum_definitions
+from oneleader.spec.immutable import immutable
 
 
-@dataclass(frozen=True)
+@immutable
 class Quorum:
     """The quorum sizes for one process type.
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.check_results import CheckSummary
 from oneleader.tools.compare.quorums import Quorum
@@ -20,7 +20,7 @@ PROVED = "proved"
 NOT_PROVED = "not proved"
 
 
-@dataclass(frozen=True)
+@immutable
 class ProofStatus:
     """The status of a proof: `not asked`, `proved` or `not proved`. `reason` explains a failure."""
 
@@ -29,7 +29,7 @@ class ProofStatus:
     solver: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class Assumptions:
     """The assumptions behind the figures, in addition to the spec.
 
@@ -45,7 +45,7 @@ class Assumptions:
     samples: int
 
 
-@dataclass(frozen=True)
+@immutable
 class SizeResult:
     """The results for one cluster size.
 
@@ -71,7 +71,7 @@ class SizeResult:
         return self.model.sizes
 
 
-@dataclass(frozen=True)
+@immutable
 class Comparison:
     """The results for all sizes, in the order requested. `seconds` is the duration of the comparison."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, build_model
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
@@ -32,7 +33,7 @@ DEFAULT_STATES = 3_000_000
 """The limits of a search if the user sets none. Unlike a time limit, they give the same result on every machine."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Request:
     """The validated arguments of `oneleader.api.compare`."""
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.fault_tolerance.scenarios import ScenarioResult
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT
+from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.advice import describe_safety, recommend
 from oneleader.tools.compare.as_table import NOTHING, wrap
 from oneleader.tools.compare.commentary import list_warnings
@@ -33,7 +33,7 @@ MIN_COLUMN_WIDTH = 14
 TOLERATED = "tolerated"
 
 
-@dataclass(frozen=True)
+@immutable
 class Column:
     """A placement, or a cluster size whose nodes are all in one place."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from itertools import product
 
 from oneleader.modelcheck.fault_tolerance.scenarios import (
@@ -16,12 +15,13 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_partition_scenarios,
 )
 from oneleader.modelcheck.semantics.model import Name
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 SURVIVED = (Answer.SURVIVES, Answer.KEEPS)
 
 
-@dataclass(frozen=True)
+@immutable
 class Tolerance:
     """The result of each fault scenario: `crashes` have no partition, and `partitions` have no crashes."""
 
@@ -110,7 +110,7 @@ def _is_exact(results: tuple[ScenarioResult, ...]) -> bool:
 # Availability --------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True)
+@immutable
 class Availability:
     """Bounds on the fraction of the time in which a leader can be elected. Unknown scenarios make up the gap."""
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.estimates import Estimate, estimate_mean, estimate_probability, estimate_quantile
 from oneleader.tools.tune.trials import (
     Election,
@@ -23,7 +23,7 @@ TRIALS_PER_TASK = 50
 """The number of crash trials per task."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Plan:
     """The simulations to run for each size.
 
@@ -38,7 +38,7 @@ class Plan:
     seconds: float = 20.0
 
 
-@dataclass(frozen=True)
+@immutable
 class Elections:
     """Statistics of `trials` leader crashes.
 
@@ -57,7 +57,7 @@ class Elections:
     messages: Estimate | None
 
 
-@dataclass(frozen=True)
+@immutable
 class IdleStatistics:
     """The rate of delivered messages and the number of spurious elections in `seconds` of crash-free simulation."""
 
@@ -66,7 +66,7 @@ class IdleStatistics:
     false_elections: int
 
 
-@dataclass(frozen=True)
+@immutable
 class SimulationResult:
     """The simulation results for one size. If they are None, `problem` gives the reason."""
 
@@ -75,7 +75,7 @@ class SimulationResult:
     problem: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class CrashTask:
     """A task that simulates one leader crash per seed."""
 
@@ -90,7 +90,7 @@ class CrashTask:
         return [measure_failover(*arguments, seed, limit=self.limit) for seed in self.seeds]
 
 
-@dataclass(frozen=True)
+@immutable
 class IdleTask:
     """A task that simulates `seconds` without crashes."""
 

@@ -8,17 +8,17 @@ replied form a quorum with the leader, by the spec's definition. All latencies a
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from random import Random
 
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import is_quorum
+from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.quorums import iter_leader_contributions, quorum_kind
 from oneleader.tools.tune.distributions import Distribution, draw
 from oneleader.tools.tune.estimates import Estimate, estimate_mean, estimate_quantile
 
 
-@dataclass(frozen=True)
+@immutable
 class Writes:
     """Write latencies in seconds, with 95 % confidence intervals."""
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import accumulate, combinations, pairwise, product
 from math import prod
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult, describe_group
 from oneleader.modelcheck.semantics.model import Model, Name
+from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.tolerance import SURVIVED, Availability, Tolerance
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes, sample_writes
 from oneleader.tools.tune.world import World
 
 
-@dataclass(frozen=True)
+@immutable
 class Layout:
     """The number of nodes in each zone, the uptime of a zone, and the seconds of a round trip between zones.
 
@@ -40,7 +41,7 @@ class Layout:
         return replace(world, distances=tuple(tuple(time / 2 for time in row) for row in self.compute_round_trips()))
 
 
-@dataclass(frozen=True)
+@immutable
 class Zone:
     """What happens if one zone is down, if it is cut off from the others, and if the leader is in it."""
 
@@ -52,7 +53,7 @@ class Zone:
     """Whether only this zone can elect a leader when it is cut off, so that the other zones cannot reach one."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Placement:
     layout: Layout
     zones: tuple[Zone, ...]

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Literal, assert_never, get_args
 
 from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.spec.immutable import immutable
 
 Verb = Literal["kill", "pause", "resume", "restart", "cut", "heal"]
 Whom = int | Literal["leader", "all"]
@@ -23,7 +23,7 @@ class ScriptError(Exception):
     """The script is invalid. The message names the step and the expected syntax."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Action:
     """An action on nodes. Cutting a node cuts all links between it and the others."""
 
@@ -31,7 +31,7 @@ class Action:
     whom: Whom
 
 
-@dataclass(frozen=True)
+@immutable
 class Wait:
     """Wait for `seconds` or, if that is None, for a leader with a higher token than any before the last action."""
 

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.demo.cluster import Member
 from oneleader.tools.demo.script import Action, Step, Wait, format_step
 
 
-@dataclass(frozen=True)
+@immutable
 class DemoOutcome:
     """The outcome of a demo: a description of the unfinished script step, if any, and whether any node ever led."""
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.api.loading import parse
 from oneleader.modelcheck.search.checks import Options, build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import Diagnostic, SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.spec.protocol import Bound, Check, Fault, Network, Protocol, Row
 from oneleader.spec.source import NOWHERE, Source
@@ -30,7 +31,7 @@ class Settings(Part, frozen=True):
     timed: str = ""
 
 
-@dataclass(frozen=True)
+@immutable
 class Setup:
     """A model with its options. `check` is what searches explore, and `rows` are the spec's own configurations."""
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from statistics import fmean
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES, SYMMETRY, compute_reductions
@@ -15,6 +14,7 @@ from oneleader.modelcheck.render.state_graph import TooManyStatesError, build_st
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.modelcheck.semantics.properties import is_hit_in_state, iter_leaders, list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.tools.explorer.frames import describe_process
 from oneleader.tools.explorer.schema import MapEdge, MapState, ProcessStatus, StateMap
 from oneleader.tools.explorer.steps import is_said_here
@@ -31,7 +31,7 @@ FOLDS = (ROLE, NUMBER, PROCESS)
 """The features that can distinguish states: process roles, numbers such as terms, and process identities."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Survey:
     """A state graph in breadth-first order.
 

@@ -17,6 +17,7 @@ from oneleader.modelcheck.semantics.reference import list_successors, take_initi
 from oneleader.modelcheck.traces.describe import describe_trace_step
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.tools.explorer.frames import message_id
 from oneleader.tools.explorer.schema import EnabledStep, Note
 
@@ -33,7 +34,7 @@ def assign_step_keys(model: Model, found: Sequence[Successor]) -> Iterator[tuple
         yield words if seen[words] == 1 else f"{words} ({seen[words]})", successor
 
 
-@dataclass(frozen=True)
+@immutable
 class ReplayedRun:
     """A replayed run. If it stopped early, `stuck` holds the key of the failing step and the reason."""
 

@@ -7,11 +7,12 @@ sequential, so a slow machine causes no false split brain.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from itertools import combinations, pairwise
 
+from oneleader.spec.immutable import immutable
 
-@dataclass(frozen=True)
+
+@immutable
 class Line:
     """An activity report, written in the interval (`after`, `by`], in seconds."""
 
@@ -22,7 +23,7 @@ class Line:
     by: float
 
 
-@dataclass(frozen=True)
+@immutable
 class Span:
     """A period of activity of one process, from its first report to its last."""
 
@@ -39,7 +40,7 @@ class Span:
         return self.lines[-1]
 
 
-@dataclass(frozen=True)
+@immutable
 class Period:
     begin: float
     end: float
@@ -49,7 +50,7 @@ class Period:
         return self.end - self.begin
 
 
-@dataclass(frozen=True)
+@immutable
 class Judgement:
     """The result of a test. `two` holds the periods of certain split brain, and `idle` the gaps after activity
     began.

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from enum import Enum
+
+from oneleader.spec.immutable import immutable
 
 
 class FaultKind(Enum):
@@ -39,7 +40,7 @@ class FaultTarget(Enum):
     ALL = "all"
 
 
-@dataclass(frozen=True)
+@immutable
 class ScheduledFault:
     deed: FaultKind
     lasts: float = 0
@@ -53,7 +54,7 @@ class ScheduledFault:
         )
 
 
-@dataclass(frozen=True)
+@immutable
 class Reason:
     """A quotation from upstream documentation that shows a fault can occur, and its source."""
 
@@ -61,7 +62,7 @@ class Reason:
     source: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Schedule:
     name: str
     about: str

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from oneleader.runtime import exec_with_parent
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.activity import Line
 from oneleader.tools.fault_injection.listeners import Endpoint, Server
 
@@ -22,7 +23,7 @@ POLL_HISTORY_LENGTH = 6
 """The number of poll times to keep. A call is noticed a few event loop iterations late, each with at most one poll."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ActivityPatterns:
     """The output patterns that show activity.
 

@@ -9,10 +9,11 @@ import re
 import secrets
 import uuid
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from datetime import UTC, datetime
 from typing import NamedTuple
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.discovery import DISCOVERY
 from oneleader.tools.fault_injection.lease_bodies import (
     APPLY_PATCH,
@@ -66,14 +67,14 @@ class Event(NamedTuple):
     previous: Object | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class Store:
     leases: Mapping[Key, Object] = field(default_factory=dict)
     version: int = 1
     events: tuple[Event, ...] = ()
 
 
-@dataclass(frozen=True)
+@immutable
 class Request:
     method: str
     path: str
@@ -96,7 +97,7 @@ class Request:
         return self.query.get(name, "0").lower() not in ("0", "false")
 
 
-@dataclass(frozen=True)
+@immutable
 class Answer:
     code: int
     body: Object

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol, TypeVar
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.faults import FaultKind
 from oneleader.tools.fault_injection.lease_api import Key
 
@@ -101,7 +102,7 @@ class Endpoint:
         raise NotImplementedError
 
 
-@dataclass(frozen=True)
+@immutable
 class LaunchSettings:
     """The command and environment with which a copy finds its server."""
 

@@ -16,6 +16,7 @@ from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import iter_leaders
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps, take_initial_step
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import parse_faults, parse_network
 from oneleader.spec.protocol import Fault, FaultKind, Protocol, Timing
 
@@ -37,7 +38,7 @@ class ModelFault(Enum):
     FORGETS = "its server restarts"
 
 
-@dataclass(frozen=True)
+@immutable
 class TimedModel:
     """A model with the user's durations."""
 
@@ -54,7 +55,7 @@ class TimedModel:
         return next((kind for kind in kinds if any(fault.happens_to(kind) for fault in restarted)), None)
 
 
-@dataclass(frozen=True)
+@immutable
 class Overlap:
     """A period of split brain, in ticks since the fault began."""
 

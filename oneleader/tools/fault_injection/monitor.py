@@ -7,10 +7,10 @@ import contextlib
 import tempfile
 import time
 from collections.abc import AsyncIterator, Callable, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import assert_never
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.faults import FaultTarget
 from oneleader.tools.fault_injection.http_activity import serve_activity_reports
 from oneleader.tools.fault_injection.instances import ActivityPatterns, Copy
@@ -27,7 +27,7 @@ MAX_FAILED_STARTS = 5
 """A program that exits this often before any copy is active is considered broken."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Program:
     command: tuple[str, ...]
     copies: int

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.detect_client import CAPTURE_BYTES, detect_lease
 from oneleader.tools.fault_injection.faults import FaultKind
 from oneleader.tools.fault_injection.listeners import CHUNK_BYTES, Endpoint, LaunchSettings
@@ -22,7 +23,7 @@ LEASE_TOLERANCE_FACTOR = 1.5
 """The factor by which a requested lease may differ from `--lease` without a warning, since servers clamp leases."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ServerAddress:
     """The address of the server that the user named. The proxies connect to no other."""
 
@@ -33,7 +34,7 @@ class ServerAddress:
         return f"{f'[{self.host}]' if ':' in self.host else self.host}:{self.port}"
 
 
-@dataclass(frozen=True)
+@immutable
 class ExternalServer:
     """The user's own server."""
 

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.faults import FaultKind, Reason, Schedule
 from oneleader.tools.fault_injection.monitor import Program
 from oneleader.tools.fault_injection.random_schedules import iter_smaller_scenarios
 from oneleader.tools.fault_injection.trial import TrialResult, run_trial
 
 
-@dataclass(frozen=True)
+@immutable
 class ScenarioRunner:
     program: Program
     jobs: int

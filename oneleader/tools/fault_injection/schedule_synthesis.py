@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.faults import FaultKind, ScheduledFault, SkipReason
 from oneleader.tools.fault_injection.model_faults import (
     LONGEST,
@@ -23,7 +23,7 @@ EXTRA_HOLD_LEASES = 1.0
 """How long requests are still held back after split brain begins, in lease durations."""
 
 
-@dataclass(frozen=True)
+@immutable
 class DerivedScenario:
     """A derived scenario and its effect in the spec. Times are in lease durations."""
 

@@ -6,9 +6,10 @@ import asyncio
 import signal
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import assert_never
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fault_injection.activity import Judgement, Period, evaluate_activity
 from oneleader.tools.fault_injection.counterexample import explain_cause, find_split_brain_order
 from oneleader.tools.fault_injection.faults import (
@@ -34,7 +35,7 @@ CALM_BEFORE, CALM_AFTER, NO_LONGER = 1.0, 2.0, 4.0
 """The wait before the faults, the wait after them, and the time limit for recovery, in lease durations."""
 
 
-@dataclass(frozen=True)
+@immutable
 class InjectedFault:
     """An injected fault with its period and its target copy, which is None for all copies."""
 
@@ -43,7 +44,7 @@ class InjectedFault:
     period: Period
 
 
-@dataclass(frozen=True)
+@immutable
 class TrialResult:
     """The result of one scenario. Times are in seconds since the first process started."""
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+
+from oneleader.spec.immutable import immutable
 
 POLL_INTERVAL_SECONDS = 0.01
 """The poll interval in seconds while waiting for a turn."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Turn:
     """A write by a copy or, if `answered` is true, the delivery of its reply."""
 

@@ -9,7 +9,6 @@ import re
 import sqlite3
 import ssl
 from collections.abc import AsyncIterator, Iterable, Iterator
-from dataclasses import dataclass
 from http import HTTPStatus
 
 import httpcore
@@ -27,6 +26,7 @@ from oneleader.runtime.fencing import (
     token_of,
 )
 from oneleader.runtime.transport.addresses import Address
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fence.http_redirects import URL_HEADERS, Route, rewrite_location
 
 log = logging.getLogger("oneleader")
@@ -42,7 +42,7 @@ TARGET = re.compile(rb"(?:https?://[^/]*)?(?:/fencing-token/([^/]*)(?=/|\Z))?(.*
 Headers = list[tuple[bytes, bytes]]
 
 
-@dataclass(frozen=True)
+@immutable
 class Service:
     """The address of the service, and its timeout in seconds."""
 

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
 from urllib.parse import SplitResult, urljoin, urlsplit
+
+from oneleader.spec.immutable import immutable
 
 URL_HEADERS = frozenset((b"location", b"content-location"))
 DEFAULT_PORTS = {"http": 80, "https": 443}
 
 
-@dataclass(frozen=True)
+@immutable
 class Route:
     """How one request reached the service. Origins have the form `scheme://host[:port]`."""
 

@@ -11,10 +11,10 @@ import contextlib
 import logging
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import dataclass
 
 from oneleader.runtime.transport.addresses import Address
 from oneleader.runtime.transport.dialling import describe_os_error
+from oneleader.spec.immutable import immutable
 from oneleader.tools.fence.leadership import Leadership
 from oneleader.tools.fence.postgresql_wire import (
     AUTHENTICATION,
@@ -57,7 +57,7 @@ FINAL_MESSAGE_SECONDS = 1.0
 Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
-@dataclass(frozen=True)
+@immutable
 class Server:
     """The upstream server. `tls` is None for a plain connection. Unless TLS is `needed`, the server may decline it."""
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from oneleader.spec.immutable import immutable
 
 CANCEL, TLS, GSS = 80877102, 80877103, 80877104
 """The codes of CancelRequest, SSLRequest and GSSENCRequest, which replace the version in a first message."""
@@ -23,7 +24,7 @@ class WireProtocolError(Exception):
     """The peer does not speak the PostgreSQL protocol."""
 
 
-@dataclass(frozen=True)
+@immutable
 class StartupMessage:
     """The first message of a connection: a protocol version or request code, and the payload."""
 

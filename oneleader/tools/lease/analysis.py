@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum, auto
 
 from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.settings import Settings
 
 
-@dataclass(frozen=True)
+@immutable
 class TimeBound:
     """A worst-case time. If `is_partial`, the search bounds cut off runs that may take longer."""
 
@@ -28,7 +28,7 @@ class Question(IntEnum):
     STALL = auto()
 
 
-@dataclass(frozen=True)
+@immutable
 class Analysis:
     """What an elector guarantees with some settings. Durations are in milliseconds.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits
@@ -14,6 +14,7 @@ from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import check_from, parse_faults, parse_network, parse_timing
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -25,7 +26,7 @@ class UndecidedError(Exception):
     """A search stopped before it reached a result."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Query:
     """One model-checking run.
 
@@ -50,7 +51,7 @@ class Query:
     has_free_timers: bool = True
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckResult:
     """The result of a query.
 

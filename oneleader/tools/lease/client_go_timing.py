@@ -6,10 +6,10 @@ these formulas with the model checker, and the split-brain bound with a real kub
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from fractions import Fraction
 from math import ceil, floor
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.settings import SECOND, Settings
 
 JITTER_FACTOR = Fraction(6, 5)
@@ -54,7 +54,7 @@ def choose_backoff(settings: Settings) -> int:
     return settings.retry if settings.retry < SECOND else 2 * settings.retry
 
 
-@dataclass(frozen=True)
+@immutable
 class WorstCase:
     """The true length of each interval that split brain depends on, counted from the last visible change of the Lease.
 

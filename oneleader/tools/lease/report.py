@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from oneleader.modelcheck.search.verdict import BAD_INPUT
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.analysis import Analysis
 from oneleader.tools.lease.config.programs import Program, UnreadSource
 from oneleader.tools.lease.settings import Settings, SettingsError
@@ -17,7 +18,7 @@ FILE_SETTINGS = ("duration", "renew", "retry", "release_on_cancel")
 """The fields of `Settings` that a file can set."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Source:
     """Where a setting came from: `file`, `option` or `default`. A file source has a key and a line."""
 
@@ -26,7 +27,7 @@ class Source:
     line: int | None = None
 
 
-@dataclass(frozen=True)
+@immutable
 class ProgramReport:
     """The analysis of one program in a file, or the reason why there is none.
 

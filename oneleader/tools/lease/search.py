@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 from oneleader.modelcheck.search.checks import RemarkCallback
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.lease.analysis import Analysis, Question, TimeBound
 from oneleader.tools.lease.checks import CheckResult, Query, load_spec, run_query
@@ -44,7 +45,7 @@ def load_protocol(elector: TtlElector) -> Protocol:
     return replace(protocol, properties=tuple(item for item in protocol.properties if item.name in PROPERTY_NAMES))
 
 
-@dataclass(frozen=True)
+@immutable
 class Case:
     """An elector, its effective settings and its loaded spec."""
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from math import gcd, isclose
 
 from oneleader.runtime.durations import DurationError, parse_duration
+from oneleader.spec.immutable import immutable
 
 SECOND = 1000
 """In milliseconds, the unit of every duration in this package."""
@@ -17,7 +17,7 @@ class SettingsError(Exception):
     """The settings are invalid, or the elector would reject them."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Settings:
     """Timing settings, in milliseconds.
 

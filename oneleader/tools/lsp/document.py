@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 
 from oneleader.spec.error_recovery import Draft, recover_draft
+from oneleader.spec.immutable import immutable
 from oneleader.spec.names import Names
 from oneleader.spec.parser import ParseResult, normalize_text, parse_items
 from oneleader.spec.process_inference import infer_process_types
@@ -34,7 +35,7 @@ class Occurrence:
         return self.spot.word.span
 
 
-@dataclass(frozen=True)
+@immutable
 class Analysis:
     """The analysis of one text. Each part is computed on first use."""
 

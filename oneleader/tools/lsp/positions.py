@@ -6,17 +6,16 @@ characters from 1. Both accept any line ending.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from lsprotocol.types import Position, PositionEncodingKind, Range
 
+from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
 
 SIZES = {PositionEncodingKind.Utf8: ("utf-8", 1), PositionEncodingKind.Utf16: ("utf-16-le", 2)}
 """The codec and the bytes per code unit of each encoding. In UTF-32, a code unit is a character."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Positions:
     """A position converter for one text with normalized line endings."""
 

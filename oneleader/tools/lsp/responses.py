@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
 from lsprotocol import types
 
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.immutable import immutable
 from oneleader.spec.text_file import with_newlines
 from oneleader.tools.lsp.check_results import extract_findings
 from oneleader.tools.lsp.completion import Proposal, complete
@@ -50,7 +50,7 @@ KINDS: Mapping[SymbolKind, tuple[types.CompletionItemKind, types.SymbolKind]] = 
 """The icons of each sort in completion lists and in outlines."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Document:
     """A document's text and the position encoding of its editor."""
 

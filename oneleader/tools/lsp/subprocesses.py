@@ -11,13 +11,13 @@ import sys
 import tempfile
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
 
 from oneleader.modelcheck.render.verdict_schema import VerdictFile
 from oneleader.modelcheck.search.verdict import BAD_INPUT, EXIT_STATUS
+from oneleader.spec.immutable import immutable
 from oneleader.spec.text_file import TextDecodeError, read_text
 
 KILL_AFTER_SECONDS = 5.0
@@ -31,7 +31,7 @@ class CommandError(Exception):
     """A command failed. The message is its error output."""
 
 
-@dataclass(frozen=True)
+@immutable
 class CheckOutput:
     """The result of checking `text`.
 
@@ -134,7 +134,7 @@ class Workbench:
         raise CommandError(output.strip() or "the explorer exited immediately")
 
 
-@dataclass(frozen=True)
+@immutable
 class Explorer:
     """A running explorer. Its output is drained, so that it never blocks on a full pipe."""
 

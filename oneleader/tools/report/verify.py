@@ -15,13 +15,13 @@ import hashlib
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Any
 
 import msgspec
 
 from oneleader.build_id import is_this_build
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.report.format_1 import convert_quotations
 from oneleader.tools.report.html import render_page
@@ -61,7 +61,7 @@ class InvalidReportError(Exception):
     """The file is not a readable report."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ReceivedReport:
     """A received report. `certificate` is empty if it has none, and `wording` is not to be trusted yet."""
 
@@ -98,7 +98,7 @@ def parse_report(text: str) -> ReceivedReport:
         raise InvalidReportError(f"the report's data is corrupt, or has an unsupported format: {problem}") from None
 
 
-@dataclass(frozen=True)
+@immutable
 class VerificationResult:
     """The result of verifying a report.
 

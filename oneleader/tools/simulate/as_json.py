@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 
 from oneleader.modelcheck.render.json_parts import (
@@ -26,12 +25,13 @@ from oneleader.modelcheck.trace_validation.mismatch import Refusal
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.runtime.simulation.schedule import Schedule
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
 from oneleader.tools.simulate.runs import Run, RunStatistics
 from oneleader.tools.simulate.world import FAULTS, World
 
 
-@dataclass(frozen=True)
+@immutable
 class FailingRun:
     """A failing run after shrinking.
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
 from oneleader.modelcheck.trace_validation.mismatch import explain_rejection
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError
 from oneleader.modelcheck.trace_validation.shrink import build_violation_trace
 from oneleader.runtime.simulation.schedule import Schedule
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.simulate.as_json import FailingRun
 from oneleader.tools.simulate.runs import (
@@ -24,7 +24,7 @@ from oneleader.tools.simulate.runs import (
 from oneleader.tools.simulate.world import World
 
 
-@dataclass(frozen=True)
+@immutable
 class CampaignResult:
     """The statistics of each run, in seed order, and any failure. `seconds` is the real time that the runs took."""
 

@@ -6,7 +6,7 @@ import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from oneleader.codegen.python.in_memory import load_modules
@@ -29,6 +29,7 @@ from oneleader.runtime.simulation.cluster import (
 )
 from oneleader.runtime.simulation.record import Lines
 from oneleader.runtime.simulation.schedule import RECOVERY_EVENTS, Schedule, inject_fault, shrink_schedule
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -42,7 +43,7 @@ Problem = PropertyViolatedError | StepNotAllowedError | TwoLeadersError
 Processes = Mapping[str, Process[Any, Any]]
 
 
-@dataclass(frozen=True)
+@immutable
 class RunStatistics:
     """The statistics of one run. `steps` counts the steps that were validated against the model."""
 
@@ -61,7 +62,7 @@ class RunStatistics:
     """The number of leadership blocks that were checked for overlap."""
 
 
-@dataclass(frozen=True)
+@immutable
 class UpgradeSetup:
     """The setup for a rolling upgrade: the mixed model of both specs, and the processes of the old one."""
 
@@ -70,7 +71,7 @@ class UpgradeSetup:
     sides: tuple[Side, Side]
 
 
-@dataclass(frozen=True)
+@immutable
 class Run:
     """A completed run and its failure, if any."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
@@ -16,6 +15,7 @@ from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.schedule import DEADLY, Fault, Schedule, generate_faults, generate_requests
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.founders import find_founder_variables
+from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import FaultKind, OnInput, Protocol
 from oneleader.spec.source import Source
@@ -41,7 +41,7 @@ NOT_BY_DEFAULT = {"lie"}
 RESTARTING = {"kill", "power", "full", "lie", "timers"}
 
 
-@dataclass(frozen=True)
+@immutable
 class OldVersion:
     """The old version in a rolling upgrade: its spec, its generated package, and the values of `--begin`."""
 
@@ -50,7 +50,7 @@ class OldVersion:
     begin: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@immutable
 class World:
     """A cluster and its environment. Times are in seconds.
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
-from dataclasses import dataclass
 from random import Random
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.distributions import Distribution
 
 FACTOR, DEGREES, RARE = 3.0, 10, 1e-12
 """The ratio between adjacent rarity levels, the maximum number of levels, and the rarest relative probability."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Tilt:
     """A piecewise uniform distribution on [0, 1], where small numbers stand for bad outcomes.
 

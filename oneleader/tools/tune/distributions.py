@@ -9,13 +9,13 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 from statistics import NormalDist
 from typing import assert_never
 
 from oneleader.runtime.durations import DURATION_PATTERN, parse_duration
+from oneleader.spec.immutable import immutable
 from oneleader.spec.text_file import TextDecodeError, read_text
 
 _STANDARD = NormalDist()
@@ -37,7 +37,7 @@ class DistributionError(Exception):
     """A text or file does not describe a distribution. The message says what was expected."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Constant:
     """A fixed duration."""
 
@@ -50,7 +50,7 @@ class Constant:
         return format_seconds(self.seconds)
 
 
-@dataclass(frozen=True)
+@immutable
 class Uniform:
     """A uniform distribution between two durations."""
 
@@ -64,7 +64,7 @@ class Uniform:
         return f"{format_seconds(self.shortest)} .. {format_seconds(self.longest)}"
 
 
-@dataclass(frozen=True)
+@immutable
 class Exponential:
     """The minimum `least` plus an exponentially distributed time with the given mean."""
 
@@ -80,7 +80,7 @@ class Exponential:
         )
 
 
-@dataclass(frozen=True)
+@immutable
 class Lognormal:
     """A log-normal distribution. `sigma` is the standard deviation of the natural logarithm."""
 
@@ -95,7 +95,7 @@ class Lognormal:
         return f"lognormal {format_seconds(self.median)}, sigma {self.sigma:g}"
 
 
-@dataclass(frozen=True)
+@immutable
 class Empirical:
     """A uniform choice among measured times. No sample exceeds the longest measurement."""
 

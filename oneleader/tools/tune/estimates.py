@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from statistics import NormalDist, fmean, stdev
+
+from oneleader.spec.immutable import immutable
 
 CONFIDENCE = 0.95
 
 
-@dataclass(frozen=True)
+@immutable
 class Estimate:
     """A point estimate and its confidence interval. `high` is infinite if the sample is too small to bound it."""
 

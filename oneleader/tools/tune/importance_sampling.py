@@ -22,11 +22,12 @@ from __future__ import annotations
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import accumulate
 from random import Random
 
 from oneleader.runtime.process import Name
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.biased_draws import Tilt, build_proposal
 from oneleader.tools.tune.trials import LIMIT_SECONDS, Processes, Timings, Trial
 from oneleader.tools.tune.world import World
@@ -39,7 +40,7 @@ MIN_RARE_EVENT_PROBABILITY = 0.8
 """The minimum probability of a rare event under the proposal."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Windows:
     """The weights of the windows that had an election, and the number and total counted time of all windows."""
 
@@ -52,7 +53,7 @@ class Windows:
         return len(self.weights)
 
 
-@dataclass(frozen=True)
+@immutable
 class Proposals:
     """The proposal distributions for the rare events of a window."""
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 from statistics import NormalDist
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.estimates import (
     CONFIDENCE,
     Estimate,
@@ -31,7 +32,7 @@ too high for any leader to last.
 """
 
 
-@dataclass(frozen=True)
+@immutable
 class FalseElections:
     """The rate of spurious elections per day, and the method that produced it."""
 
@@ -39,7 +40,7 @@ class FalseElections:
     how: str
 
 
-@dataclass(frozen=True)
+@immutable
 class Sample:
     """The raw trial results for one setting. Samples are merged with `+`."""
 
@@ -60,7 +61,7 @@ class Sample:
         )
 
 
-@dataclass(frozen=True)
+@immutable
 class Measurement:
     """A setting, its sample and the derived estimates. Times are in seconds."""
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from random import Random
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.importance_sampling import Windows, sample_windows
 from oneleader.tools.tune.measurements import MIN_COUNTED_ELECTIONS, Sample
 from oneleader.tools.tune.settings import Setting
@@ -21,7 +21,7 @@ ELECTION_LIMIT_TIMEOUTS = 20
 """The time limit of an election, as a multiple of the longest election timeout."""
 
 
-@dataclass(frozen=True)
+@immutable
 class SweepParameters:
     """The parameters that all settings of a sweep share. `restarts` tells whether crashed processes may restart."""
 
@@ -33,7 +33,7 @@ class SweepParameters:
     down: int = 0
 
 
-@dataclass(frozen=True)
+@immutable
 class Probe:
     """A batch of failover trials, importance sampling windows and crash-free runs for one setting.
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.measurements import Measurement
 from oneleader.tools.tune.sweep import is_acceptable
 
@@ -12,7 +12,7 @@ MESSAGE_RATE_FRACTION = 0.9
 """Among equally fast settings, one is preferred if its message rate is at most this fraction of the fastest's."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Choice:
     """The chosen setting, or None if no setting is acceptable.
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NamedTuple
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.tune.measurements import COUNTED, NONE_SEEN, Measurement
 from oneleader.tools.tune.pool import Workers, run_tasks
@@ -29,7 +30,7 @@ MOST_FAILOVERS, MOST_WINDOWS = 1600, 1920
 WINDOWS_PER_PROBE = 30
 
 
-@dataclass(frozen=True)
+@immutable
 class Progress:
     """The progress of a sweep: the current round and the number of its completed tasks."""
 

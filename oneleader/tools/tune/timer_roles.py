@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 
@@ -14,7 +14,7 @@ class TimerRolesError(Exception):
     """The timers to tune cannot be identified. The message explains why, or which option to pass."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Roles:
     """The names of the timers to tune. `reason` explains how they were identified."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from itertools import permutations
 from random import Random
 from typing import Any
@@ -12,6 +11,7 @@ from oneleader.runtime.process import Name, Process
 from oneleader.runtime.simulation.cluster import Member, cluster_of
 from oneleader.runtime.simulation.loop import ScheduledCall
 from oneleader.runtime.simulation.world import Link
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.distributions import draw
 from oneleader.tools.tune.world import World
 
@@ -29,7 +29,7 @@ class NoStableLeaderError(Exception):
     """No stable leader was elected, although nothing crashed."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Election:
     """The outcome of one leader crash.
 

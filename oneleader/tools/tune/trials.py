@@ -9,8 +9,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.trial import (
     LATENCY_QUANTILE,
     LIMIT_SECONDS,
@@ -38,7 +38,7 @@ __all__ = [
 ]
 
 
-@dataclass(frozen=True)
+@immutable
 class Idle:
     """The statistics of a crash-free run that starts with a stable leader."""
 

@@ -7,8 +7,9 @@ measurement. If that does not confirm the choice, the next best setting is tried
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.tune.measurements import Measurement
 from oneleader.tools.tune.pool import Workers
 from oneleader.tools.tune.probe import SweepParameters
@@ -25,7 +26,7 @@ FIRST_VALIDATION_PROBE = 100_000
 SLOWDOWN_FACTOR = 2.0
 
 
-@dataclass(frozen=True)
+@immutable
 class Verdict:
     """The final recommendation, if any.
 

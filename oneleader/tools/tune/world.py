@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from oneleader.runtime.simulation.cluster import LeaseSettings
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.tune.distributions import Constant, Distribution, Uniform, scale_distribution
 
@@ -13,7 +14,7 @@ SOME_DELAY = Uniform(0.0005, 0.001)
 NONE = Constant(0.0)
 
 
-@dataclass(frozen=True)
+@immutable
 class Pauses:
     """Process pauses, as from garbage collection or VM migration.
 
@@ -24,7 +25,7 @@ class Pauses:
     lasting: Distribution
 
 
-@dataclass(frozen=True)
+@immutable
 class World:
     """The environment of a cluster. Times are in seconds. `loss` and `duplication` are per-message probabilities."""
 

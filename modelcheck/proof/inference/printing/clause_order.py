@@ -8,18 +8,18 @@ where it reads as a positive statement.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from oneleader.modelcheck.proof.inference.atom import Atom
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.types import EnumType, OptionType, ProcessType, is_number
 
 Pair = tuple[ir.Local, ir.Local]
 """Two variables that stand for distinct processes."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ArrangedClause:
     """A clause in the form of an implication.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from dataclasses import dataclass
 from itertools import chain, count
 
 from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT
@@ -13,13 +12,14 @@ from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec.format import format_source
+from oneleader.spec.immutable import immutable
 from oneleader.spec.names import BUILT_IN, RESERVED, STANDARD_PROPERTIES
 from oneleader.spec.protocol import Expression, FaultKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 
 
-@dataclass(frozen=True)
+@immutable
 class ClauseDeclaration:
     """A clause ready to be pasted into a spec."""
 

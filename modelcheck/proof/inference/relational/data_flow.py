@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.atom import substitute_locals
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import ProcessType, SetType
 
 
-@dataclass(frozen=True)
+@immutable
 class Effect:
     """A statement of a handler, with the conditions that are tested on the way to it, whatever their outcome."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from itertools import product
 
 from oneleader.modelcheck.proof.inference.atom import (
@@ -32,6 +31,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL
@@ -40,7 +40,7 @@ VOTER_IDENTITY = -2700
 """The identity of the variable that ranges over the members of a quorum."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _Tally:
     """The votes that stand behind each `subject` that satisfies the `premises`.
 

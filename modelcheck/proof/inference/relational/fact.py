@@ -7,7 +7,7 @@ The keys of a map count as members, and have their entry as a further value.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import Enum
 from functools import lru_cache
 from typing import assert_never
@@ -26,6 +26,7 @@ from oneleader.modelcheck.proof.inference.atom import (
 from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.order import process_in
 from oneleader.spec.protocol import Protocol
@@ -66,7 +67,7 @@ class Form(Enum):
     LED = "led"
 
 
-@dataclass(frozen=True)
+@immutable
 class Fact:
     """A type of fact.
 

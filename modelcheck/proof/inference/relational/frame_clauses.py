@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import islice, product
 
 from oneleader.modelcheck.proof.encode.setting import Setting
@@ -36,6 +35,7 @@ from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.parallel import map_distributed
 from oneleader.modelcheck.semantics import model as semantics
 from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
 MAX_CLAUSES_PER_FRAME = 4
@@ -47,7 +47,7 @@ MIN_LARGEST_NUMBER = 4
 """A small world has the numbers up to the largest that was sampled, but at least up to this one if `Effort` allows."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Effort:
     """The sizes of the search's inputs.
 

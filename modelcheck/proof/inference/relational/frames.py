@@ -31,6 +31,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import find_compared_constants
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
@@ -57,7 +58,7 @@ DEDUPLICATION_MIN_ROWS = 256
 """The number of rows above which removing duplicates pays off."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Literal:
     """A comparison of two values of a frame, given by index, that allows the orderings in the bit mask `ways`.
 
@@ -134,7 +135,7 @@ def _join_tables(first: Table, second: Table, joined: int | None) -> Table:
     return np.concatenate((first[left, 1:], second[right, 1:]), axis=1)
 
 
-@dataclass(frozen=True)
+@immutable
 class Clause:
     """A clause, given by the sorted indices of its literals in a frame."""
 

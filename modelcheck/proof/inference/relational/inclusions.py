@@ -7,7 +7,6 @@ which types are worth relating. The sampled states determine which columns are e
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import combinations
 
@@ -31,6 +30,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 )
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.small_world import Truths
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Entry, Expression, Protocol, Quantifier, Read, Send
 from oneleader.spec.types import BoolType, EnumType, OptionType, is_number
@@ -41,7 +41,7 @@ MAX_MODE_PREMISES = 2
 """The maximum number of premises about a process's flags and roles."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Inclusion:
     """The statement that each `subject` that satisfies the `premises` has a `witness` with equal columns."""
 

@@ -32,6 +32,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
 )
 from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, OptionType, ProcessType, SetType, is_number
@@ -60,7 +61,7 @@ class Lemma:
     """The expression to print and prove, if the search works on a simplified protocol."""
 
 
-@dataclass(frozen=True)
+@immutable
 class ColumnPair:
     """A number and a value of one fact type, given by the index of the type and of the two columns."""
 
@@ -69,7 +70,7 @@ class ColumnPair:
     value: int
 
 
-@dataclass(frozen=True)
+@immutable
 class _QuorumSet:
     """A set in which processes collect the senders of `messages`, and the definition that tests it for a quorum."""
 

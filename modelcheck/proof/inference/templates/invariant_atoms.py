@@ -8,7 +8,6 @@ flight between two of them, and for the leader history.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from itertools import permutations, product
 from operator import eq, lt
 from typing import assert_never
@@ -32,6 +31,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.environment import find_state_losses
+from oneleader.spec.immutable import immutable
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 
@@ -39,7 +39,7 @@ RING_MODULUS = 1 << 16
 """A modulus larger than any process count, for computing distances around a ring."""
 
 
-@dataclass(frozen=True)
+@immutable
 class _NumericTerm:
     expression: ir.Expression
     variables: tuple[ir.Local, ...]

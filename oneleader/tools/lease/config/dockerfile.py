@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.config.commands import ASSIGNMENT, read_arguments, read_variables
 from oneleader.tools.lease.config.entries import Entry, Origin
 from oneleader.tools.lease.config.names import MENTIONS_ELECTION
@@ -17,7 +18,7 @@ _INSTRUCTION = re.compile(r"(\w+)[ \t]*(.*)", re.DOTALL)
 _JSON_STRING = re.compile(r'"((?:\\.|[^"\\])*)"', re.DOTALL)
 
 
-@dataclass(frozen=True)
+@immutable
 class _Stage:
     """The image configuration that a build stage has so far."""
 

@@ -9,6 +9,7 @@ from itertools import pairwise
 
 import yaml
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.config.commands import (
     ASSIGNMENT,
     CONTAINS_FLAG,
@@ -37,7 +38,7 @@ _LOOKS_LIKE_TEXT = re.compile(r"(?m)\A#!|^\[+[\w.-]+\]+$|^[\w.-]+ ?=")
 _HELM_SOURCE = re.compile(r"(?m)^# Source: (\S+)")
 
 
-@dataclass(frozen=True)
+@immutable
 class _Source:
     """The text of a document, and the line of the file at which it starts."""
 
@@ -59,7 +60,7 @@ class _Source:
         return replace(entry, line=self.first_line + (exact or named or span)[0])
 
 
-@dataclass(frozen=True)
+@immutable
 class _Position:
     """Where a node is.
 

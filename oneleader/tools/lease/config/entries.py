@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import Enum
 
+from oneleader.spec.immutable import immutable
+
 
 class Origin(Enum):
     FLAG = "flag"
@@ -16,7 +18,7 @@ class Origin(Enum):
     """An argument that the shell does not pass on to the program."""
 
 
-@dataclass(frozen=True)
+@immutable
 class Entry:
     """A flag, environment variable or key.
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from enum import Enum
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.config.entries import Entry, Origin
 
 MENTIONS_ELECTION = re.compile(r"(?i)leader|(?<!s)elect|lease[-_.]?duration|renew[-_.]?deadline|retry[-_.]?period")
@@ -51,7 +51,7 @@ class Role(Enum):
 TIMING_ROLES = (Role.DURATION, Role.RENEW, Role.RETRY)
 
 
-@dataclass(frozen=True)
+@immutable
 class Candidate:
     """An entry that may belong to a leader election.
 

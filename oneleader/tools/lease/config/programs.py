@@ -7,6 +7,7 @@ import shlex
 from collections import Counter
 from dataclasses import dataclass, field, replace
 
+from oneleader.spec.immutable import immutable
 from oneleader.tools.lease.config.documents import read_blocks
 from oneleader.tools.lease.config.entries import Origin, join_labels
 from oneleader.tools.lease.config.grouping import Group, group_entries
@@ -33,7 +34,7 @@ _OTHER_SYSTEMS = (
 )
 
 
-@dataclass(frozen=True)
+@immutable
 class Value:
     """A setting from a file: milliseconds, or a boolean for `release_on_cancel`."""
 
@@ -42,7 +43,7 @@ class Value:
     line: int
 
 
-@dataclass(frozen=True)
+@immutable
 class UnreadSource:
     """Something that the file refers to, and that may set or override election settings."""
 
@@ -69,7 +70,7 @@ class Program:
     unread: list[UnreadSource] = field(default_factory=list)
 
 
-@dataclass(frozen=True)
+@immutable
 class FileSettings:
     """The programs of a file in order. `notes` lists what was skipped; `hint` tells how to render a template."""
 

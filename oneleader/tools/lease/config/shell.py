@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
+from oneleader.spec.immutable import immutable
+
 # shlex does not report the line of a word, and rejects the unbalanced quotes that configuration files can have.
 _TOKEN = re.compile(
     r"""(?P<skip>\\\n|\#[^\n]*)
@@ -20,7 +22,7 @@ _SHELL = re.compile(r"(?:.*/)?(?:a|ba|da|k|z)?sh")
 _HERE_DOCUMENT = re.compile(r"""(?<!<)<<-? ?["']?([A-Za-z_]\w*)""")
 
 
-@dataclass(frozen=True)
+@immutable
 class Word:
     """A piece of text. If `problem` is set, it says why the program may receive something else."""
 
@@ -44,7 +46,7 @@ class Branch:
     construct: Construct
 
 
-@dataclass(frozen=True)
+@immutable
 class Command:
     """The unquoted words of a command, without keywords such as `then`. `branches` enclose it, outermost first."""
 
