@@ -42,7 +42,8 @@ async def run_node(settings: Settings, process: Process[Any, Any]) -> AsyncItera
             address = await stack.enter_async_context(serving(node, parse_address(config.http)))
             log.info("%s serves HTTP at http://%s", settings.me, address)
         if config.locks is not None:
-            longest, files = settings.longest_lease, tls_files(settings)
+            longest = settings.longest_lease
+            files = tls_files(settings)
             hosted = hosting(node, parse_address(config.locks), longest, files, insecure=config.insecure)
             _, address = await stack.enter_async_context(hosted)
             log.info("%s will grant locks at %s while it is the leader", settings.me, address)

@@ -44,7 +44,8 @@ class RunningBlocks:
     @contextlib.contextmanager
     def track(self, token: int) -> Iterator[None]:
         """Treat the `with` block as the work of the leader with `token`, which the node must be at present."""
-        block, lease = _Block(token), self._replica.lease
+        block = _Block(token)
+        lease = self._replica.lease
         with contextlib.ExitStack() as stack:
             if lease is not None:
                 stack.callback(lease.begin_block())

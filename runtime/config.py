@@ -362,7 +362,9 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
     warnings += _warn_about_even_size(kinds[me.kind], len(founders) or sizes[me.kind])
     if config.longest_lease is not None and config.locks is None:
         warnings.append("longest-lease has no effect unless `locks` is set")
-    own_timers, lease, longest = timers[me.kind], _lease_seconds(timers), _parse_longest_lease(config)
+    own_timers = timers[me.kind]
+    lease = _lease_seconds(timers)
+    longest = _parse_longest_lease(config)
     if founders:
         sizes[me.kind] = 1 + max(*founders, *(name.number for name in addresses if name.kind == me.kind))
     given = parse_given(config.given, names, kinds)

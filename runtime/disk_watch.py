@@ -44,13 +44,15 @@ async def watch_disk(
     Raises:
         StorageError: A test write failed.
     """
-    loop, disk = asyncio.get_running_loop(), path.stat().st_dev
+    loop = asyncio.get_running_loop()
+    disk = path.stat().st_dev
     while True:
         await asyncio.sleep(every)
         if not leads() or loop.time() - _LAST_TESTED.get(disk, float("-inf")) < every / 2:
             continue
         _LAST_TESTED[disk] = loop.time()
-        test_write, is_late = _start_test_write(store), False
+        test_write = _start_test_write(store)
+        is_late = False
         while not (await asyncio.wait({test_write}, timeout=every if is_late else min(HANG_SECONDS, every)))[0]:
             is_late = True
             hangs(True)

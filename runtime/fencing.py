@@ -91,7 +91,8 @@ NEWEST: Final = "SELECT token FROM fences WHERE resource = {0}"
 SQLITE_INSERT: Final = "INSERT OR IGNORE INTO fences (resource, token) VALUES (:resource, :token)"
 SQLITE_UPDATE: Final = "UPDATE fences SET token = :token WHERE resource = :resource AND token <= :token"
 SQLITE_NEWEST: Final = NEWEST.format("?")
-POSTGRESQL_ADVANCE, POSTGRESQL_NEWEST = f"{ADVANCE.format('%s')}RETURNING token", NEWEST.format("%s")
+POSTGRESQL_ADVANCE = f"{ADVANCE.format('%s')}RETURNING token"
+POSTGRESQL_NEWEST = NEWEST.format("%s")
 
 
 @contextlib.contextmanager

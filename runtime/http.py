@@ -144,7 +144,8 @@ def _check_readiness(node: Node) -> Answer:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", b"the disk is not responding\n"
     if (rejoining := node.status().rejoining) is not None:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{rejoining.reason}\n".encode()
-    leader, unsure = node.telling.leader(), node.telling.explain_uncertainty()
+    leader = node.telling.leader()
+    unsure = node.telling.explain_uncertainty()
     if leader is not None:
         return HTTPStatus.OK, "text/plain", f"{leader.node} is the leader\n".encode()
     if unsure is not None:

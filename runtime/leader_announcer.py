@@ -88,7 +88,8 @@ class LeaderAnnouncer:
             self._transport.check_own_certificate()
         if (note := self.leaders.get_periodic_note()) is not None:
             self._send_note(note)
-        now, since = self._loop.time(), self.leaders.missed_since
+        now = self._loop.time()
+        since = self.leaders.missed_since
         if (
             since is not None
             and now - since >= NO_LEADER_WARNING_SECONDS

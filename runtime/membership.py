@@ -181,7 +181,8 @@ class MembershipManager:
         Raises:
             MembershipChangeError: The name or address is invalid or in use, or this node has failed.
         """
-        member, replaced = self._parse_name(name), None if instead_of is None else self._parse_name(instead_of)
+        member = self._parse_name(name)
+        replaced = None if instead_of is None else self._parse_name(instead_of)
         self._check_not_failed()
         if replaced is not None and replaced not in self.members() and member not in self.members():
             raise MembershipChangeError(
@@ -233,7 +234,8 @@ class MembershipManager:
         """
         member = self._parse_name(name)
         self._check_not_failed()
-        remaining, is_member = set(self.members()) - {member}, member in self.members()
+        remaining = set(self.members()) - {member}
+        is_member = member in self.members()
         if is_member and len(remaining) < MIN_MEMBERS:
             raise MembershipChangeError(
                 f"removing {member} would leave too few members to hold an election: add a member first"

@@ -220,7 +220,8 @@ class Node:
 
         Connected peers come first, in the order in which they would campaign if this node were found dead.
         """
-        me, peers = self.settings.me, sorted(self.settings.peers)
+        me = self.settings.me
+        peers = sorted(self.settings.peers)
         ring_order = [peer for peer in peers if peer > me] + [peer for peer in peers if peer < me]
         return sorted(ring_order, key=self.transport.connected, reverse=True)
 
@@ -414,7 +415,8 @@ class Node:
 
     def look(self) -> None:
         """Re-evaluate leadership, notify terms and callbacks of a change, and schedule the next check."""
-        token, now = self.token(), self._loop.time()
+        token = self.token()
+        now = self._loop.time()
         self._start_cleanup()
         self._leads_until = self.replica.leads_until()
         self._led.update(now, self._leads_until)

@@ -185,7 +185,8 @@ class Replica:
 
     def _now(self) -> float:
         """Read the clock, and account for any system suspend, during which a leader may have been deposed."""
-        now, missed = self._world.loop.time(), self._measure_new_suspend()
+        now = self._world.loop.time()
+        missed = self._measure_new_suspend()
         if missed:
             if self._confirmed is not None:
                 self._confirmed.shift_back(missed)

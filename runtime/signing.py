@@ -108,7 +108,8 @@ def pem_of(certificate: x509.Certificate) -> bytes:
 
 def pem_of_key(key: Key) -> bytes:
     """Serialize `key` as PEM, without a passphrase."""
-    key_format, encryption = serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    key_format = serialization.PrivateFormat.PKCS8
+    encryption = serialization.NoEncryption()
     return key.private_bytes(serialization.Encoding.PEM, key_format, encryption)
 
 

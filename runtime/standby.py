@@ -97,7 +97,9 @@ class NodeRunner:
 
     async def _take_over(self, stack: contextlib.AsyncExitStack) -> Node | None:
         """Open the node on `stack` once its state file is free. Return None if it is stopped first, or fails."""
-        me, state, has_warned = self._settings.me, Path(self._settings.config.state), False
+        me = self._settings.me
+        state = Path(self._settings.config.state)
+        has_warned = False
         log.info("process %d is standing by, because %s is in use", os.getpid(), self._settings.config.state)
         while True:
             await asyncio.sleep(RETRY_SECONDS * random.SystemRandom().uniform(0.5, 1.5))

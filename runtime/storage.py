@@ -514,7 +514,8 @@ def _find_mismatches(identity: Identity, stored: Mapping[str, str]) -> list[str]
 
 
 def _check_identity(path: Path, identity: Identity, stored: Mapping[str, str], other_size: str = "") -> None:
-    expected, names = describe_identity(identity), _find_mismatches(identity, stored)
+    expected = describe_identity(identity)
+    names = _find_mismatches(identity, stored)
     if not names:
         return
     if "protocol" in names and "spec" in names:

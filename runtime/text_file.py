@@ -52,7 +52,8 @@ def decode_text(content: bytes, name: str) -> str:
     try:
         text = body.decode(encoding)
     except UnicodeDecodeError as problem:
-        before, byte = body[: problem.start].decode(encoding), body[problem.start : problem.start + 1]
+        before = body[: problem.start].decode(encoding)
+        byte = body[problem.start : problem.start + 1]
         cp1252_char = byte.decode("cp1252", "replace")
         kind = "UTF-8" if encoding == "utf-8" else "UTF-16"
         guess = f", which is `{cp1252_char}` in Windows-1252" if kind == "UTF-8" and cp1252_char.isalpha() else ""

@@ -149,7 +149,8 @@ class Election:
             return None
         replica = node.replica
         while True:  # retry if the token changed between the two reads
-            token, until = replica.token, replica.leads_until()
+            token = replica.token
+            until = replica.leads_until()
             if replica.token == token:
                 return token if time.monotonic() < until else None
 

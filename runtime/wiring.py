@@ -155,7 +155,9 @@ class Wiring:
 
         A peer that hangs or is rejoining stays connected, so it does not make the node withdraw.
         """
-        token, lease, now = self.replica.token, self.replica.lease, asyncio.get_running_loop().time()
+        token = self.replica.token
+        lease = self.replica.lease
+        now = asyncio.get_running_loop().time()
         if token is None or lease is None or lease.terms is None:
             return
         if token != self._heard_token:

@@ -119,7 +119,8 @@ def check_refines(item: syntax.RefinesItem, names: Names) -> ir.Refines:
     """Type-check a refinement mapping. The abstract spec's variables are checked later, with the refinement itself."""
     mapping: dict[tuple[str, str], ir.MappingEntry] = {}
     for entry in item.seen:
-        kind, name = names.resolve_optional_kind(entry.kind, entry.variable.span, "variable"), entry.variable.text
+        kind = names.resolve_optional_kind(entry.kind, entry.variable.span, "variable")
+        name = entry.variable.text
         if (kind, name) in mapping:
             raise names.report("E0209", f"`{name}` is mapped twice", entry.variable.span, "remove this duplicate")
         own_type = next((variable.type for variable in names.kinds[kind].variables if variable.name == name), None)

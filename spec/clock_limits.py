@@ -73,7 +73,8 @@ def true_duration(timer: ir.Timer, timing: ir.Timing, drifts: bool) -> tuple[int
     (low, high), numerator, denominator = timing.duration(timer), 0, 1
     if drifts:
         numerator, denominator = timing.drift or (0, 1)
-        low, high = max(low - timing.offset, 0), high + timing.offset
+        low = max(low - timing.offset, 0)
+        high = high + timing.offset
     shortest = low * denominator // ((denominator + numerator) * timing.tick)
     return shortest, max(_ceil_divide(high * denominator, (denominator - numerator) * timing.tick), 1)
 

@@ -169,7 +169,8 @@ class _Rewriting:
         """Yield the rewritten handlers, then a counter-clearing fallback for each timer with no unguarded handler."""
         written = self.protocol.handlers
         for handler in written:
-            event, body = handler.event, self.body(handler.body, handler.kind)
+            event = handler.event
+            body = self.body(handler.body, handler.kind)
             match event:
                 case ir.OnTimeout(timer) if (handler.kind, timer) in self.largest:
                     body = (self._assign_counter(handler.kind, timer, None), *body)

@@ -154,7 +154,8 @@ def walk_expression(expression: ir.Expression) -> Iterator[ir.Expression]:
 
 def walk_with_definitions(expression: ir.Expression, names: Names) -> Iterator[ir.Expression]:
     """Yield `expression` and all its subexpressions, entering each definition that it calls once."""
-    pending, seen = [expression], set[str]()
+    pending = [expression]
+    seen = set[str]()
     while pending:
         for part in walk_expression(pending.pop()):
             yield part

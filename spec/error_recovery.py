@@ -89,7 +89,8 @@ def _recover_item(item: ItemText) -> _RecoveredItem:
     Returns:
         The declaration or None, the dropped text, and the position of the truncation or None.
     """
-    text, lines = item.text, item.text.split("\n")
+    text = item.text
+    lines = item.text.split("\n")
     dropped: list[str] = []
     while True:
         try:

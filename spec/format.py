@@ -173,7 +173,8 @@ def _merge_comments(file: syntax.File, tokens: Sequence[Token]) -> list[_Piece]:
         nonlocal hanging
         position = (hanging.span.line + 1, hanging.span.column) if hanging else None
         if position == (comment.span.line, comment.span.column):
-            hanging, line = comment, Line(depth * INDENT_COLUMNS, "", comment.text, hanging=True)
+            hanging = comment
+            line = Line(depth * INDENT_COLUMNS, "", comment.text, hanging=True)
             pieces[-1] = replace(pieces[-1], lines=(*pieces[-1].lines, line), last=comment.span.line)
         else:
             hanging = None

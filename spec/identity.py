@@ -133,7 +133,8 @@ def spec_names(protocol: Protocol) -> tuple[str, ...]:
     Older nodes that do not support identities usually run a released text, and go by the first hash. A spec in
     `COMPATIBLE` keeps its released identity, so that a node can also be rolled back with its state file.
     """
-    own, text = identity(protocol), protocol.source.sha256
+    own = identity(protocol)
+    text = protocol.source.sha256
     own = COMPATIBLE.get(own, own)
     return (own, *dict.fromkeys((*RELEASED.get(own, ()), text)))
 
@@ -196,7 +197,8 @@ class _ProtocolEncoder:
         return [bindings, guard, body.statements(handler.body)]
 
     def _encode_leader(self, leader: ir.Leader) -> Form:
-        body, confirmed = _BodyEncoder(self), leader.confirmed_by
+        body = _BodyEncoder(self)
+        confirmed = leader.confirmed_by
         defined = [
             definition.name
             for definition in self._protocol.definitions
@@ -214,7 +216,8 @@ class _ProtocolEncoder:
         """Return the hash of a definition, so that changing it changes the form of all its callers."""
         key = f"definition {name}"
         if key not in self._digests:
-            definition, body = self._protocol.definition(name), _BodyEncoder(self)
+            definition = self._protocol.definition(name)
+            body = _BodyEncoder(self)
             self._digests[key] = _digest([body.parameters(definition.parameters), body.expression(definition.body)])
         return self._digests[key]
 
@@ -222,7 +225,8 @@ class _ProtocolEncoder:
         """Return the hash of a procedure."""
         key = f"procedure {name}"
         if key not in self._digests:
-            procedure, body = self._protocol.procedure(name), _BodyEncoder(self)
+            procedure = self._protocol.procedure(name)
+            body = _BodyEncoder(self)
             self._digests[key] = _digest([body.parameters(procedure.parameters), body.statements(procedure.body)])
         return self._digests[key]
 

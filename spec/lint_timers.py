@@ -53,6 +53,8 @@ def _falsifies_guard(guard: ir.Expression | None, body: tuple[ir.Statement, ...]
         return False
     if not isinstance(guard.left, ir.Read) or not isinstance(guard.right, ir.Constant):
         return False
-    variable, constant, equal = guard.left.variable, guard.right.value, guard.comparison is ir.Comparison.EQUAL
+    variable = guard.left.variable
+    constant = guard.right.value
+    equal = guard.comparison is ir.Comparison.EQUAL
     values = [s.value for s in body if isinstance(s, ir.Assign) and s.variable == variable]
     return any(isinstance(value, ir.Constant) and (value.value == constant) != equal for value in values)

@@ -27,17 +27,13 @@ def find_narrowed_options(condition: ir.Expression, holds: bool) -> NarrowedOpti
             return find_narrowed_options(operand, not holds)
         case ir.Logical(connective, left, right):
             if connective is ir.Connective.IMPLIES:
-                known, known_right, both_apply = (
-                    find_narrowed_options(left, not holds),
-                    find_narrowed_options(right, holds),
-                    not holds,
-                )
+                known = find_narrowed_options(left, not holds)
+                known_right = find_narrowed_options(right, holds)
+                both_apply = not holds
             else:
-                known, known_right, both_apply = (
-                    find_narrowed_options(left, holds),
-                    find_narrowed_options(right, holds),
-                    holds is (connective is ir.Connective.AND),
-                )
+                known = find_narrowed_options(left, holds)
+                known_right = find_narrowed_options(right, holds)
+                both_apply = holds is (connective is ir.Connective.AND)
             return known | known_right if both_apply else known & known_right
         case ir.Compare(ir.Comparison.EQUAL | ir.Comparison.DIFFERENT as comparison, left, right):
             equal = holds is (comparison is ir.Comparison.EQUAL)

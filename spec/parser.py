@@ -210,7 +210,8 @@ def build_parser() -> Lark:
 
 def _split_items(text: str) -> Iterator[ItemText]:
     """Split the text into declarations, each of which starts at an unindented line."""
-    first_line, item_lines = 0, list[str]()
+    first_line = 0
+    item_lines = list[str]()
     for number, line in enumerate(text.split("\n"), start=1):
         if line and line[0] not in " \t#)}]":
             if item_lines:

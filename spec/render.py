@@ -94,7 +94,8 @@ def _render_diagnostic(source: Source, diagnostic: Diagnostic) -> Iterator[Piece
 
 
 def _render_single_line(source: Source, diagnostic: Diagnostic, width: int, style: str) -> Iterator[Piece]:
-    span, line = diagnostic.span, source.line(diagnostic.span.line).rstrip("\r")
+    span = diagnostic.span
+    line = source.line(diagnostic.span.line).rstrip("\r")
     begin = span.column - 1
     end = max(span.end_column - 1, begin + 1) if span.end_line <= span.line else len(line)
     before, within = _measure_width(line[:begin]), _measure_width(line[begin:end])
@@ -133,10 +134,8 @@ def _clip_line(line: str, begin: int, end: int) -> tuple[str, int]:
     """Return the line to display, clipped around `begin:end` if it is long, and its leftward shift in cells."""
     if _measure_width(line) <= MAX_LINE_COLUMNS:
         return _sanitize(line), 0
-    first, last = (
-        max(begin - MAX_LINE_COLUMNS // 2, 0),
-        max(begin, min(end, begin + MAX_LINE_COLUMNS // 2)) + MAX_LINE_COLUMNS // 4,
-    )
+    first = max(begin - MAX_LINE_COLUMNS // 2, 0)
+    last = max(begin, min(end, begin + MAX_LINE_COLUMNS // 2)) + MAX_LINE_COLUMNS // 4
     dots = "..." if first else ""
     return dots + _sanitize(line[first:last]) + ("..." if last < len(line) else ""), _measure_width(line[:first]) - len(
         dots

@@ -98,7 +98,8 @@ def _label_covers_translation(diagnostic: Diagnostic, failure: Failure, line: st
 
 def is_misplaced_statement(tokens: tuple[Token, ...]) -> bool:
     """Return whether text at the top level looks like a statement or a branch instead of a declaration."""
-    first, second = tokens[0], tokens[1].text if len(tokens) > 1 else ""
+    first = tokens[0]
+    second = tokens[1].text if len(tokens) > 1 else ""
     if first.kind != "word" or first.text in ITEM_WORDS:
         return False
     return first.text in STATEMENT_WORDS or second == ":="
@@ -358,7 +359,8 @@ def _explain_unknown_item(failure: Failure, first: Token, keyword: str | None) -
         return Diagnostic(
             "E0103", "a statement cannot appear at the top level", span_of(first), "expected a declaration", hint
         )
-    message, hint = f"unknown declaration `{first.text}`", f"did you mean `{keyword}`?" if keyword else ""
+    message = f"unknown declaration `{first.text}`"
+    hint = f"did you mean `{keyword}`?" if keyword else ""
     return Diagnostic("E0101", message, span_of(first), f"expected {expected.ITEM}", hint).replacing(keyword)
 
 

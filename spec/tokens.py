@@ -79,7 +79,8 @@ def scan(text: str) -> Iterator[Token]:
         kind = (match.lastgroup or "").replace("_", " ")
         yield Token(kind, match.group(), match.start(), line, match.start() - line_start + 1)
         if kind == "line":
-            line, line_start = line + 1, match.end()
+            line = line + 1
+            line_start = match.end()
 
 
 def list_code_tokens(text: str) -> tuple[Token, ...]:

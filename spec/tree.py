@@ -400,7 +400,8 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.IfStatement((first, *children[2:]), span)
 
     def elif_arm(self, meta: Meta, children: list[Any]) -> syntax.ConditionalArm:
-        span, condition = self._span(meta), children[0]
+        span = self._span(meta)
+        condition = children[0]
         head = Span(span.line, span.column, condition.span.end_line, condition.span.end_column)
         return syntax.ConditionalArm(condition, children[1].content, head)
 

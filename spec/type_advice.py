@@ -28,7 +28,8 @@ def advise_on_indexed_state(tree: syntax.IndexOf, place: Context, names: Names) 
     """Suggest a fix for process state that is indexed like an array, as in `node[a].term` or `term[a]`."""
     if not isinstance(tree.object, syntax.NameOf):
         return ""
-    word, key = tree.object.word.text, names.text(tree.key.span)
+    word = tree.object.word.text
+    key = names.text(tree.key.span)
     if word in names.ordered:
         rest_of_line = names.source.line(tree.span.end_line)[tree.span.end_column - 1 :]
         field = re.match(r"\.\w+", rest_of_line)

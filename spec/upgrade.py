@@ -123,10 +123,8 @@ def parse_initializers(said: Iterable[str], old: Protocol, new: Protocol) -> tup
         source_spec = new if any(name == old_name for _, old_name in map_durable_parts(old)) else old
         words = (part.word.text for part in walk_nodes(with_value.body) if isinstance(part, syntax.NameOf))
         if (lost := next((word for word in words if word in _find_volatile_names(source_spec)), None)) is not None:
-            span, message = (
-                Span(1, 1, 1, len(text) + 1),
-                f"`{lost}` is not durable, so it is lost when a {source_spec.name} node stops",
-            )
+            span = Span(1, 1, 1, len(text) + 1)
+            message = f"`{lost}` is not durable, so it is lost when a {source_spec.name} node stops"
             raise SpecError(source, (Diagnostic("E0201", message, span, "expected only durable variables"),))
         initializers.append(Initializer(name, value, with_value.body))
     return tuple(initializers)

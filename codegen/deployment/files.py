@@ -88,7 +88,8 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
         if group.kind == kind_of(declared)
     ]
     founders = f"[{', '.join(names)}]" if names else ""
-    me, given = f"{groups[0].kind}1", _format_given(protocol, groups)
+    me = f"{groups[0].kind}1"
+    given = _format_given(protocol, groups)
     context = vars(Deployment(app, wheel.name, wheel.package, groups, me, tuple(timers), founders, given))
     return tuple(
         Module(name.format(app=app), TEMPLATES.get_template(template).render(context))
@@ -127,7 +128,8 @@ def list_groups(protocol: Protocol, app: str) -> tuple[Group, ...]:
     It has one process if every check has one, and otherwise `DEFAULT_REPLICAS`.
     """
     counts = _count_processes(protocol)
-    several, hosts = len(counts) > 1, choose_host_names(protocol)
+    several = len(counts) > 1
+    hosts = choose_host_names(protocol)
     return tuple(
         Group(kind, count, f"{app}-{hosts[kind]}" if several else app, hosts[kind]) for kind, count in counts.items()
     )

@@ -84,7 +84,8 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
             bound: tuple[Bound, ...] = (Bound("n", of),)
             inner: types.Type = variable.type
             if isinstance(inner, types.MapType):
-                bound, value = (*bound, Bound("k", lean_names.kinds[inner.key.kind])), Text(f"{value.text} k", 9)
+                bound = (*bound, Bound("k", lean_names.kinds[inner.key.kind]))
+                value = Text(f"{value.text} k", 9)
                 inner = inner.value
             for number, limit in enumerate(emit_range_conditions(value, inner), 1):
                 name = lean_names.names.allocate(f"type_of_{variable.name}{'' if number == 1 else '_too'}")

@@ -196,7 +196,8 @@ def _define_case_splits(output: HandlerOutput) -> None:
     for kind in known.protocol.kinds:
         for variable in kind.variables:
             if isinstance(variable.type, EnumType) and variable.given is None:
-                field, of = known.fields["variable", kind.name, variable.name], known.translate_type(variable.type)
+                field = known.fields["variable", kind.name, variable.name]
+                of = known.translate_type(variable.type)
                 name = known.names.allocate(f"{field}_is_one_of_its_values")
                 held = f"s.{field} n"
                 values = " ∨ ".join(f"{held} = {of}.{value_name(value)}" for value in variable.type.values)

@@ -120,10 +120,8 @@ def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
             ]
             return any_of(parts)
         case ir.Member():
-            element, contains = (
-                translate_value(expression.element, scope),
-                translate_set(expression.set, scope).contains,
-            )
+            element = translate_value(expression.element, scope)
+            contains = translate_set(expression.set, scope).contains
             if isinstance(element, OptionCode):
                 return FALSE if element.some == FALSE else all_of((element.some, contains(element.value)))
             assert isinstance(element, Code)
@@ -139,7 +137,8 @@ def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
         case ir.Everyone():
             return SetCode(lambda element: TRUE)
         case ir.Comprehension():
-            domain, condition = translate_set(expression.domain, scope), expression.condition
+            domain = translate_set(expression.domain, scope)
+            condition = expression.condition
             identity = expression.variable.identity
             return SetCode(
                 lambda x: all_of((domain.contains(x), translate_scalar(condition, bind(scope, identity, x))))
@@ -158,7 +157,8 @@ def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
         case ir.Size():
             return translate_size(expression, scope)
         case ir.Quantification():
-            domain, kind = translate_set(expression.domain, scope), kind_of(expression.domain.type)
+            domain = translate_set(expression.domain, scope)
+            kind = kind_of(expression.domain.type)
             name, variable = _allocate_variable(kind, scope, expression.variable.name)
             body = translate_scalar(expression.body, bind(scope, expression.variable.identity, variable))
             if expression.quantifier is ir.Quantifier.EXISTS:

@@ -143,7 +143,8 @@ def _render_spec_properties(module: Module) -> list[str]:
     texts = []
     for prop in select_properties(module.instance.protocol, *IN_EVERY_STATE, PropertyKind.REACHABLE):
         keyword = "cover" if prop.kind is PropertyKind.REACHABLE else "invariant"
-        comment, text = quote_source(prop.span, module.made), _translate_property(prop, module.made).text
+        comment = quote_source(prop.span, module.made)
+        text = _translate_property(prop, module.made).text
         texts.append(f'{comment}{keyword} "{prop.name}"\n  {text};\n')
     return texts
 

@@ -158,7 +158,8 @@ def _locate_slot(module: Module, message: Message, place: str) -> tuple[str, str
 
 def _locate_counts(module: Module, message: Message, body: Body) -> tuple[Lines, str]:
     """Return variables that range over a message's contents, and the location of its counts, indexed by age."""
-    tables, names = module.made, body.names.open_scope()
+    tables = module.made
+    names = body.names.open_scope()
     quantifiers: Lines = []
     for number, (name, of) in enumerate(message.parameters):
         if name != AGE:

@@ -15,7 +15,8 @@ from oneleader.codegen.python.layout import LINE_COLUMNS, wrap_item, wrap_statem
 
 def format_module(text: str, own: Collection[str] = ()) -> str:
     """Return the formatted source of a module. `own` lists the first-party packages, for sorting imports."""
-    module, lines = ast.parse(text), text.split("\n")
+    module = ast.parse(text)
+    lines = text.split("\n")
     imports = [node for node in module.body if isinstance(node, ast.Import | ast.ImportFrom)]
     names = {node.id for node in ast.walk(module) if isinstance(node, ast.Name)}
     for statement in module.body:

@@ -246,7 +246,8 @@ def build_process_module(
 def _build_variables(kind: ir.ProcessKind, enums: Mapping[EnumType, str]) -> Iterator[Variable]:
     """Yield the fields of a process's state. A map starts with the same value for every process."""
     for variable in kind.variables:
-        initial, of = format_literal(variable.initial), variable.type
+        initial = format_literal(variable.initial)
+        of = variable.type
         if isinstance(of, MapType):
             initial = f'({initial},) * len(everyone["{of.key.kind}"])'
         elif variable.founders:

@@ -62,7 +62,8 @@ def _build_migration(going: SpecChange, kind: ProcessKind) -> StateMigration:
     durable = []
     for variable in kind.variables:
         if variable.durable:
-            initial, of = format_literal(variable.initial), variable.type
+            initial = format_literal(variable.initial)
+            of = variable.type
             if isinstance(of, MapType):
                 initial = f'({initial},) * len(everyone["{of.key.kind}"])'
             elif variable.founders:

@@ -101,7 +101,8 @@ def _render_metadata(wheel: Wheel, protocol: Protocol) -> str:
 
 def _metadata_lines(wheel: Wheel, protocol: Protocol) -> Iterator[str]:
     description = replace_controls(" ".join(protocol.description.split())) or "A leader election."
-    spec, sha256 = source_name(protocol).replace("`", "'"), protocol.source.sha256
+    spec = source_name(protocol).replace("`", "'")
+    sha256 = protocol.source.sha256
     yield "Metadata-Version: 2.1"
     yield f"Name: {wheel.name}"
     yield f"Version: {wheel.version}"

@@ -130,7 +130,8 @@ def _describe_steps(protocol: Protocol, steps: Steps) -> ListedSteps:
 
 
 def _build_value_strategies(protocol: Protocol) -> Strategies:
-    processes, sizes = _name_processes(protocol), _list_sizes(protocol)
+    processes = _name_processes(protocol)
+    sizes = _list_sizes(protocol)
     durable = {
         kind.name: [attribute_name(variable.name) for variable in kind.variables if variable.durable]
         for kind in protocol.kinds
@@ -172,7 +173,8 @@ def _fields(kind: ProcessKind) -> dict[str, str]:
 
 
 def _build_run_strategies(protocol: Protocol) -> RandomRunSettings:
-    faults, triggers = find_allowed_faults(protocol), _list_triggers(protocol)
+    faults = find_allowed_faults(protocol)
+    triggers = _list_triggers(protocol)
     timers = [timer for kind in protocol.kinds for timer in kind.timers]
     shortest = max(min((timer.low for timer in timers), default=100), 2)
     longest = min(max((timer.high for timer in timers), default=100), LONG_TIMER_FACTOR * shortest)

@@ -417,7 +417,8 @@ def _translate_arithmetic(operator: ir.Operator, left: Text, right: Text, tla_na
 
 def _translate_neighbour(expression: ir.Neighbour, process: Text, tla_names: TlaNames) -> Text:
     kind = expression.type.kind
-    count, base = tla_names.instance.size(kind), tla_names.bases[kind]
+    count = tla_names.instance.size(kind)
+    base = tla_names.bases[kind]
     offset = expression.offset % count
     if base == 0:
         return Text(f"({process.as_operand()} + {offset}) % {count}", SUM)

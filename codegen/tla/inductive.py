@@ -214,7 +214,8 @@ def _interval(
 def _build_link_domain(module: TlaModule, message: str) -> str:
     """Return the set of a link's possible contents: up to its bound, or to what initialization sends if more."""
     instance = module.instance
-    most, inside = compute_link_capacity(instance), module.known.names.open_scope()
+    most = compute_link_capacity(instance)
+    inside = module.known.names.open_scope()
     if not instance.network.reordering:
         limit = module.known.limit("channel", "channel", instance.channel).text if most == instance.channel else most
         length = inside.allocate("length")
@@ -254,7 +255,8 @@ def _build_message_set(module: TlaModule, message: ir.Message) -> str:
         binders.append(f"{name} \\in {values}")
         return Text(name)
 
-    sender, receiver = Text(""), None
+    sender = Text("")
+    receiver = None
     if module.messages:
         sender = bound("sender", known.kinds[message.sender])
         if message.name not in known.broadcast_only:
@@ -281,7 +283,9 @@ def _define_invariant(
     order = [variable for variable in early if variable in read]
     order += [variable for variable in late if variable in sets]
     order += [variable for variable in early if variable not in read]
-    lines, pending, assigned = [], list(conjuncts), set[str]()
+    lines = []
+    pending = list(conjuncts)
+    assigned = set[str]()
 
     def add_ready_conjuncts() -> None:
         for conjunct in [candidate for candidate in pending if candidate.reads <= assigned]:
@@ -312,18 +316,17 @@ def _define_element_filter(
     """
     module, known = export.module, export.module.known
     if sort is ir.MessageQuantification:
-        subject, known = "a single message", replace(known, messages=f"{{{one}}}")
+        subject = "a single message"
+        known = replace(known, messages=f"{{{one}}}")
         barred: tuple[type[ir.MessageQuantification] | type[ir.LeaderQuantification], ...] = (
             ir.MessageQuantification,
             ir.LeaderQuantification,
         )
     else:
         # The leader history is enumerated after the messages, so its filter may refer to them.
-        subject, known, barred = (
-            "a single entry of the leader history",
-            replace(known, led=f"{{{one}}}"),
-            (ir.LeaderQuantification,),
-        )
+        subject = "a single entry of the leader history"
+        known = replace(known, led=f"{{{one}}}")
+        barred = (ir.LeaderQuantification,)
     if not (module.messages if sort is ir.MessageQuantification else module.led):
         return ""
     parts = [

@@ -119,7 +119,8 @@ def build_export(
         define_local_actions(module, kind)
     define_fault_actions(module)
     define_tick(module)
-    init, next_step = _define_init(module), _define_next(module)
+    init = _define_init(module)
+    next_step = _define_next(module)
     property_groups = translate_invariants(module), translate_step_properties(module), translate_witnesses(module)
     # Properties may use helper operators too, so the operators are generated after them.
     behaviour = [_define_operators(module), *helpers, init, *module.definitions, next_step]

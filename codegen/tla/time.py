@@ -134,7 +134,8 @@ def iter_clock_invariants(module: TlaModule) -> Iterator[ClockInvariant]:
         text = f"\\A self \\in {known.kinds[timer.kind]} : {armed}[self] <=> {count}[self] >= 0"
         yield ClockInvariant(f"{timer.timer}_is_counted", text, frozenset({armed, count}))
     for pause in clocks.pauses:
-        paused, up = known.variables[pause.kind, pause.variable], known.up.get(pause.kind)
+        paused = known.variables[pause.kind, pause.variable]
+        up = known.up.get(pause.kind)
         lasted = None if pause.lasted is None else known.variables[pause.kind, pause.lasted]
         parts = [] if up is None else [f"({paused}[self] => {up}[self])"]
         parts += [] if lasted is None else [f"({paused}[self] \\/ {lasted}[self] = 0)"]

@@ -285,7 +285,8 @@ class _ReceiverAnalysis:
         while worklist:
             local = worklist.pop()
             successors = set(self._iter_local_successors(local, me))
-            effort, changes = len(universe), set[Change]()
+            effort = len(universe)
+            changes = set[Change]()
             for index, (handling, arguments) in enumerate(arriving):
                 handled = handling(local + arguments)
                 effort += handled.effort
@@ -370,7 +371,8 @@ class _ReceiverAnalysis:
 
     def _handle(self, candidates: list[tuple[ir.Handler, dict[int, Placeholder]]], look: Look) -> _Effect:
         effort = Budget(self.effort.left, self.effort.until)
-        reacts, changes = False, set()
+        reacts = False
+        changes = set()
         for handler, arguments in candidates:
             effort.spend()
             run = _AbstractRun(self, effort, look, self.unchanged, arguments, False)

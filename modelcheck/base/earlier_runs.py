@@ -38,7 +38,8 @@ def load_entry(key: str) -> str | None:
 
 def store_entry(key: str, text: str) -> None:
     """Store a text under `key` unless it is too long, and evict the least recently used entries."""
-    path, content = _locate(key), text.encode()
+    path = _locate(key)
+    content = text.encode()
     if len(content) > MAX_ENTRY_BYTES:
         return
     with suppress(OSError):

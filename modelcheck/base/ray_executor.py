@@ -45,7 +45,8 @@ def open_cluster_pool(
     with connect_to_cluster(address, jobs):
         import ray
 
-        task, preparation = ray.remote(_run).options(num_cpus=1), ray.put((begin, arguments))
+        task = ray.remote(_run).options(num_cpus=1)
+        preparation = ray.put((begin, arguments))
 
         def imap(function: Callable[[Any], Any], items: Iterable[Any]) -> Iterator[Any]:
             unsubmitted = (task.remote(preparation, function, item) for item in items)

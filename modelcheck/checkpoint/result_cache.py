@@ -45,7 +45,8 @@ class ResultCache:
 
     def __init__(self, file: FileIO, secret: bytes) -> None:
         self._file, self._secret = file, secret
-        self._lock, self._last_sync = Lock(), time.monotonic()
+        self._lock = Lock()
+        self._last_sync = time.monotonic()
         self.before: dict[str, bytes] = {}
         self.refused = self.added = 0
         self.problem = ""
@@ -126,7 +127,9 @@ class CacheEntry(Generic[ResultT]):
     """
 
     def __init__(self, about: object, among: Sequence[object] = ()) -> None:
-        self._pieces, self._key, self._shared = _active_caches[-1] if _active_caches else None, digest_key(about), among
+        self._pieces = _active_caches[-1] if _active_caches else None
+        self._key = digest_key(about)
+        self._shared = among
         self.found: tuple[ResultT] | tuple[()] = ()
         if self._pieces is not None and self._key in self._pieces.before:
             # The entry may come from different code with the same version number.

@@ -95,7 +95,8 @@ def read(plain: Any, among: Sequence[object] = ()) -> Any:
     def decode(item: Any) -> Any:
         if not isinstance(item, list):
             return item
-        name, parts = item[0], list(map(decode, item[1:]))
+        name = item[0]
+        parts = list(map(decode, item[1:]))
         if name == SAME:
             return seen[parts[0]]
         if name in _CONSTRUCTORS:

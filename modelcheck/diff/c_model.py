@@ -116,7 +116,8 @@ def _emit_events(e: EmitContext, united: ProductProtocol, heeds_bounds: bool) ->
 
 def _emit_unshared_timeout(timer: str, emitter: Emitter, united: ProductProtocol) -> Iterator[str]:
     """Emit the other protocol's handler for a timer that `mine` lacks. It may have to fire before time advances."""
-    kind, event = emitter.kind, OnTimeout(timer)
+    kind = emitter.kind
+    event = OnTimeout(timer)
     if handlers := tuple(
         handler for handler in united.other.handlers if handler.kind == kind.name and handler.event == event
     ):
@@ -213,7 +214,8 @@ def _list_timers(united: ProductProtocol, kind: ProcessKind) -> tuple[str, ...]:
 
 def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind, united: ProductProtocol) -> Iterator[str]:
     """Emit the timeout steps of `mine`. The same timer also fires in the other protocol if it is enabled there."""
-    row, copied = e.row(index, "me", "from"), e.copy_row(index)
+    row = e.row(index, "me", "from")
+    copied = e.copy_row(index)
     known = {timer.name for timer in kind.timers}
     for timer in _list_timers(united, kind):
         other = united.prefix + timer
@@ -260,7 +262,9 @@ def _emit_timer_advance(e: EmitContext, clock: TimerClock, united: ProductProtoc
     """
     index = e.model.kind_index[clock.kind]
     kind = e.model.protocol.kinds[index]
-    words, row, count = e.layout.rows[index].words, e.row(index, "me", "rows"), f"{clock.kind}__{clock.variable}"
+    words = e.layout.rows[index].words
+    row = e.row(index, "me", "rows")
+    count = f"{clock.kind}__{clock.variable}"
     handled = f"other_{clock.kind}___timeout_{clock.timer.removeprefix(united.prefix)}"
     return e.emit_process_loop(
         index,

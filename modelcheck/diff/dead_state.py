@@ -43,7 +43,8 @@ class DeadStateAnalysis:
 
     def reset_dead_variables(self, kind: str, process: ProcessState) -> ProcessState:
         """Return the process with each dead variable reset to its initial value."""
-        index, first = self.model.variable_index, process_at_first(self.model, Name(kind, 0))
+        index = self.model.variable_index
+        first = process_at_first(self.model, Name(kind, 0))
         values = list(process.values)
         for rule in self._rules[kind]:
             if process.values[index[kind, rule.control]] in rule.values:
@@ -79,7 +80,8 @@ def _analyse(model: Model, seen: frozenset[tuple[str, str]]) -> DeadStateAnalysi
         variables = tuple(rule for rule in find_dead_variables(model) if (rule.kind, rule.variable) not in seen)
         armed = find_always_armed_timers(model)
     except BudgetExceededError:
-        variables, armed = (), frozenset()
+        variables = ()
+        armed = frozenset()
     tables = find_dead_messages(model, covers=False)
     messages = tuple(rekey_dead_messages(model, table, variables) for table in tables if not table.left_out)
     return DeadStateAnalysis(model, variables, messages, armed)

@@ -32,7 +32,8 @@ def search(two: InclusionProblem, limits: Limits, watch: Callable[[Progress], No
             status = product_search.go(limits.max_depth)
     except KeyboardInterrupt:
         status = Status.CANCELLED
-    seconds, reached = time.monotonic() - began, frozenset(product_search.reached)
+    seconds = time.monotonic() - began
+    reached = frozenset(product_search.reached)
     states = len(product_search.parents)
     out_of_sight = product_search.out_of_sight
     return SearchResult(

@@ -177,7 +177,8 @@ def _is_same_pair(first: StatePair, other: StatePair) -> bool:
 
 def _advance_time(two: InclusionProblem, state: State) -> Successor | None:
     """Advance the other protocol by one tick. Return None if a timer with a real effect must fire first."""
-    model, idle = two.other, two.idle[1] if two.idle is not None else DeadStateAnalysis(two.other)
+    model = two.other
+    idle = two.idle[1] if two.idle is not None else DeadStateAnalysis(two.other)
     clocks = model.protocol.clocks
     assert clocks is not None
     for clock in clocks.timers:

@@ -88,7 +88,8 @@ def find_sufficient_bounds(
         goal was not found, the largest excess up to which the search was complete.
     """
     limits = {name: limit for (_, name), limit in model.caps.declared.items()} | {CHANNEL: model.channel}
-    order, seen = count(), {start}
+    order = count()
+    seen = {start}
     heap: list[tuple[int, int, State, dict[str, int]]] = [(0, 0, start, {})]
     for _ in range(MAX_STATES):
         if not heap or heap[0][0] > MAX_EXCESS:

@@ -179,10 +179,12 @@ def _declare_functions(of: CompiledModel) -> ctypes.CDLL:
     library.late_free.argtypes, library.late_free.restype = [c_void_p], None
     library.late_find.argtypes = [c_void_p, ctypes.c_int, c_uint64, POINTER(_Lateness)]
     library.late_steps.argtypes, library.late_steps.restype = [c_void_p], c_uint64
-    library.late_first.argtypes, library.late_first.restype = [c_void_p], POINTER(c_uint64)
+    library.late_first.argtypes = [c_void_p]
+    library.late_first.restype = POINTER(c_uint64)
     for name in ("to", "ticks", "part"):
         function = getattr(library, f"late_{name}")
-        function.argtypes, function.restype = [c_void_p], POINTER(c_uint32)
+        function.argtypes = [c_void_p]
+        function.restype = POINTER(c_uint32)
     return library
 
 
@@ -349,7 +351,8 @@ class _TraceBuilder:
 
         Return the number of steps before that state first occurs, and all the steps.
         """
-        seen, taken = {state: 0}, list[Step]()
+        seen = {state: 0}
+        taken = list[Step]()
         for _ in range(MAX_CYCLE_ROUNDS):
             for number in round_:
                 step, state = self._find_step(state, self.after.words(number))

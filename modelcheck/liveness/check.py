@@ -90,7 +90,8 @@ def check_liveness(
 
     for index, claim in enumerate(claims):
         cache_key = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
-        tape, failures = None, list[str]()
+        tape = None
+        failures = list[str]()
         try:
             if index == 0 and before is not None:
                 before()

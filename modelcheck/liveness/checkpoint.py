@@ -63,7 +63,8 @@ def seconds_left(seconds: float, spent: float) -> float:
 
 def attach(explorer: Explorer, graph: c_void_p) -> None:
     """Attach a new graph to the current checkpoint, if there is one."""
-    tape, library = _tape.get(), explorer.core
+    tape = _tape.get()
+    library = explorer.core
     if tape is None:
         return
     library.tape_open.argtypes, library.tape_open.restype = [c_char_p, c_double], c_void_p

@@ -232,7 +232,8 @@ class CycleChecker:
 
         Raise InvalidCounterexampleError if a step cannot be taken, or if it depends on a message that was sent before
         the first round."""
-        state, sent = drop_links_to(pattern[0], self.gone), set[Packet]()
+        state = drop_links_to(pattern[0], self.gone)
+        sent = set[Packet]()
         places: list[_CyclePosition] = []
         sent_by_round = []
         for number in range(rounds):

@@ -138,7 +138,8 @@ def explain_blocked_run(
     run = replace(run, sufficient=tuple(sorted(sufficient.items())), insufficient=insufficient)
     if not path:
         return run
-    last, blocked = path[-2].state if len(path) > 1 else seed, path[-1]
+    last = path[-2].state if len(path) > 1 else seed
+    blocked = path[-1]
     assert last is not None and blocked.beyond is not None
     runaway = find_runaway(prepared, last, blocked.step, phase, is_goal)
     return replace(run, blocked=describe_step(prepared, blocked.step), bounds=(blocked.beyond,), runaway=runaway)

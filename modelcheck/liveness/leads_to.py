@@ -131,7 +131,8 @@ def build_fairness_sets(layout: Layout, epochs: Sequence[Epoch], fairness: Fairn
     model = layout.model
     fair_actions: dict[Strength, set[int]] = {Strength.WEAK: set(), Strength.STRONG: set()}
     moving = {}
-    actions, timers = list_actions(layout), find_independent_timers(model.protocol)
+    actions = list_actions(layout)
+    timers = find_independent_timers(model.protocol)
     for number, action in enumerate(actions):
         moving[number] = sum(
             1 << which
@@ -236,8 +237,10 @@ def _search(
         if clocks is not None and clocks.delay is not None:
             states.ignore_links()  # the messages on a full link are delivered first
         pause, done, trace = FIRST_LASSO_SEARCH_STATES, False, None
-        outcome, edges = GraphSearchResult(None, False, False, False), copy_edges(states)
-        way, blocked = RunBuilder(model, of, reached, states, seeds, leaving, levelling), None
+        outcome = GraphSearchResult(None, False, False, False)
+        edges = copy_edges(states)
+        way = RunBuilder(model, of, reached, states, seeds, leaving, levelling)
+        blocked = None
         while not done and trace is None:
             done = states.explore(phase, apart=fairness.apart, until=is_unconditional, pause=pause)
             edges = copy_edges(states)
@@ -370,7 +373,8 @@ def _find_lasso_without_stale_messages(
         try:
             states.seed(reached)
             way = RunBuilder(model, of, reached, states, len(states))
-            pause, done = min(budget, len(states) + FIRST_LASSO_SEARCH_STATES), False
+            pause = min(budget, len(states) + FIRST_LASSO_SEARCH_STATES)
+            done = False
             while not done:
                 done = states.explore(Phase.CALM, apart=fairness.apart, until=until_goal, pause=pause)
                 done |= pause >= budget
@@ -389,11 +393,13 @@ def _list_lassos(
     states: Graph, promises: FairnessSets, expanded: int, all_subjects: bool
 ) -> Iterator[tuple[Lasso, int]]:
     """Yield a lasso, and the process that it is about, for each fair SCC among the first `expanded` states."""
-    whole, edges = states.of.model, copy_edges(states)
+    whole = states.of.model
+    edges = copy_edges(states)
     (claim,) = whole.protocol.properties
     is_expanded = np.arange(len(states)) < expanded
     for subject in _list_subjects(whole, claim, all_of_them=all_subjects):
-        premise, waiting = evaluate_goal(states, 0, subject), ~evaluate_goal(states, 1, subject)
+        premise = evaluate_goal(states, 0, subject)
+        waiting = ~evaluate_goal(states, 1, subject)
         for members in iter_fair_sets(edges, find_reachable(edges, premise, waiting) & is_expanded, promises):
             way = find_stem(edges, premise & waiting, waiting, members)
             yield Lasso(tuple(way), tuple(find_fair_cycle(edges, members, promises, way[-1]))), subject

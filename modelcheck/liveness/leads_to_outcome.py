@@ -109,7 +109,8 @@ def _describe_run(
         which = f"step {loop + 1}" if loop + 1 == len(taken) else f"steps {loop + 1} to {len(taken)}"
         risen = " and ".join(f"`{name}` {amount} higher" for name, amount in rises.items())
         yield f"{which} can repeat forever{f', each time with {risen}' if risen else ''}"
-    premise, goal = show(claim.expression), f"the goal `{show(claim.then)}`{whom}"
+    premise = show(claim.expression)
+    goal = f"the goal `{show(claim.then)}`{whom}"
     if premise == "true":
         yield f"from some step on, {goal} is never true"
     else:

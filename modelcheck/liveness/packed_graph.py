@@ -140,7 +140,8 @@ def compile_with_goals(
         function.argtypes, function.restype = [c_void_p], c_uint64
     library.graph_ignore.argtypes, library.graph_ignore.restype = [c_void_p, c_uint64], None
     library.graph_parent.argtypes, library.graph_parent.restype = [c_void_p, c_uint32], c_uint32
-    library.graph_flags.argtypes, library.graph_flags.restype = [c_void_p], POINTER(c_uint8)
+    library.graph_flags.argtypes = [c_void_p]
+    library.graph_flags.restype = POINTER(c_uint8)
     library.graph_state.argtypes, library.graph_state.restype = [c_void_p, c_uint32, words], None
     library.graph_find.argtypes, library.graph_find.restype = [c_void_p, words], c_uint32
     library.graph_affords.argtypes = [c_void_p, c_uint64]

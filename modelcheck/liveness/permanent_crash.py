@@ -212,7 +212,8 @@ class _CrashedSuffix:
                 settled, by = (None, ()) if lower is None else self._normalize(lower)
                 if settled == named[number]:
                     yield successor
-                    state, ahead = after, tuple(map(add, ahead, by))
+                    state = after
+                    ahead = tuple(map(add, ahead, by))
                     break
             else:
                 raise InvalidCounterexampleError("a step cannot be taken with the actual, unnormalised numbers")

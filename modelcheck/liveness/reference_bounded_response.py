@@ -84,7 +84,9 @@ def compute_worst_case_delay(
     ahead: dict[State, list[State]] = {}
     ticks: dict[State, list[State]] = {}
     owed: dict[State, list[State]] = {}
-    goals, cut, bounds = set[State](), set[State](), set[str]()
+    goals = set[State]()
+    cut = set[State]()
+    bounds = set[str]()
     waiting = list(asked)
     while waiting:
         state = waiting.pop()

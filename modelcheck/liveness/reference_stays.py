@@ -143,7 +143,8 @@ def check_stays_without_quorum(
         watched,
     )
     ahead, cut = explore_from(list(states), lambda source: iter_steady_steps(model, source), watched)
-    reasons, true = set[str](), False
+    reasons = set[str]()
+    true = False
     for part in iter_components(ahead):
         if any(after not in part for state in part for after in ahead[state]):
             continue

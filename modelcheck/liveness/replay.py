@@ -211,7 +211,8 @@ def _replay_leads_to(trace: Trace, claim: Property) -> Violation:
     whole = replace(prepare_model(model, claim, 0), lower=None)
     epochs = find_epochs(whole)
     loop = len(trace) if trace.loop is None else trace.loop
-    down, gone = find_unread_processes(whole, epochs, trace.states[loop:]), find_always_down(whole, trace.states[loop:])
+    down = find_unread_processes(whole, epochs, trace.states[loop:])
+    gone = find_always_down(whole, trace.states[loop:])
     first, last = (
         normalize_crashed_counters(whole, drop_links_to(state, gone), epochs, down)
         for state in (trace.states[loop], trace.states[-1])

@@ -113,7 +113,8 @@ def _check_natively(
             states.seed(reached)
             seeds = len(states)
             states.explore(Phase.CALM)
-            edges, bounds = _remove_inputs(of, copy_edges(states), states.bounds), tuple(sorted(states.bounds))
+            edges = _remove_inputs(of, copy_edges(states), states.bounds)
+            bounds = tuple(sorted(states.bounds))
             component, resting, behind, moves = _classify_components(of, edges)
             somewhere = np.zeros(len(states), np.bool_)
             for subject in range(1 if claim.about is None else prepared.size(claim.about)):
@@ -128,7 +129,8 @@ def _check_natively(
                 somewhere |= true & resting
             holds, reason = (True, SETTLES) if somewhere.any() else (None, RESTLESS)
             if behind.any() or (resting & ~moves).any():
-                holds, reason = None, BEHIND if behind.any() else HELD_UP
+                holds = None
+                reason = BEHIND if behind.any() else HELD_UP
             return StaysResult(claim, holds, reason, resting=int(resting.sum()), states=len(states), bounds=bounds)
     except SearchStoppedError as stop:
         return StaysResult(claim, None, "", stopped=stop.status)
@@ -174,7 +176,9 @@ def _classify_components(of: CompiledModel, edges: Edges) -> _ComponentClasses:
             whether time passes in it (always true if the model is untimed).
     """
     number, component, within = compute_components(edges, np.ones(edges.count, np.bool_))
-    left, cut, moves = np.zeros(number, np.bool_), np.zeros(number, np.bool_), np.ones(number, np.bool_)
+    left = np.zeros(number, np.bool_)
+    cut = np.zeros(number, np.bool_)
+    moves = np.ones(number, np.bool_)
     left[component[edges.origin[~within & (edges.target != BEYOND)]]] = True
     cut[component[edges.origin[edges.target == BEYOND]]] = True
     if of.model.protocol.clocks is not None:
@@ -195,7 +199,8 @@ def _find_flapping_states(component: NDArray[np.int32], resting: Flags, true: Fl
 
 def _find_flapping_cycle(edges: Edges, members: Flags, true: Flags, start: int) -> list[tuple[int, int]]:
     """Return a cycle from `start` through a state outside `true`, as pairs of action and target state."""
-    ways, back = build_subgraph(edges, members), np.zeros(edges.count, np.bool_)
+    ways = build_subgraph(edges, members)
+    back = np.zeros(edges.count, np.bool_)
     back[start] = True
     there = ways.find_shortest_path(start, members & ~true)
     assert there is not None
@@ -209,9 +214,11 @@ def _find_flapping_cycle(edges: Edges, members: Flags, true: Flags, start: int) 
 
 
 def _build_trace(way: RunBuilder, claim: Property, lasso: Lasso, subject: int) -> Trace:
-    run, calm = way.run(lasso), None
+    run = way.run(lasso)
+    calm = None
     if way.model.protocol.timed:
-        taken, calm = [successor.step for successor in run.taken], run.begun
+        taken = [successor.step for successor in run.taken]
+        calm = run.begun
         trace = build_timed_trace(build_display_model(way.model, claim, ()), taken[:calm], (), taken[calm:])
     else:
         trace = replay_in_checked_model(run.model, run.taken)

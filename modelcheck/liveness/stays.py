@@ -175,7 +175,8 @@ class _SeedFinder:
 
         One is yielded for each choice of the other spared processes, since their order is irrelevant.
         """
-        whole, seen = self.of.model, set()
+        whole = self.of.model
+        seen = set()
         subject, *others = whole.spared
         for to in list_permutations(whole):
             begun = permute_given_values(whole, to)

@@ -143,7 +143,8 @@ def _convert_mutant(result: MutantResult, *, tried: bool = True) -> MistakePart:
             part.result, part.length, part.within, part.lost = "not noticed", length, within, lost
             part.trace = trace_to_json(trace) if trace is not None else None
         case EquivalentMutant(looked, reached):
-            part.result, part.within = "no difference", "; ".join(looked)
+            part.result = "no difference"
+            part.within = "; ".join(looked)
             part.reached = list(reached)
         case UnclassifiedMutant(why):
             part.why = why

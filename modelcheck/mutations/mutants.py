@@ -85,7 +85,8 @@ def _reparse(file: syntax.File, source: SourceText, slip: Edit, changed: Source)
 
 def _extract_lines(text: str, start: int, end: int) -> str:
     """Return the lines that contain a range of text, joined into one and without comments."""
-    first, last = text.rfind("\n", 0, start) + 1, text.find("\n", end)
+    first = text.rfind("\n", 0, start) + 1
+    last = text.find("\n", end)
     return SourceText(text).get_text(first, last if last >= 0 else len(text))
 
 

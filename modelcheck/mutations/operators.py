@@ -149,7 +149,8 @@ class _EditFinder:
     def _mutate_timer(self, timer: syntax.TimerMember) -> Iterator[Edit]:
         """Double or halve a timer's duration. This matters only in a timed spec: otherwise it may fire at any time."""
         durations = [timer.low, *([timer.high] if timer.high is not None else [])]
-        start, end = self.written.start(durations[0].span), self.written.end(durations[-1].span)
+        start = self.written.start(durations[0].span)
+        end = self.written.end(durations[-1].span)
         longer = " .. ".join(f"{2 * duration.amount} {duration.unit}" for duration in durations)
         yield Edit(MutationOperator.TIME, start, end, longer, f"double the duration of `{timer.name}`")
         if all(duration.amount % 2 == 0 for duration in durations):
@@ -174,7 +175,8 @@ class _EditFinder:
         """Mutate a handler's guard, and remove it unless it is a conjunction. `head` is the handler's offset."""
         yield from self.mutate_expression(condition)
         if not (isinstance(condition, syntax.Binary) and condition.operator == "and"):
-            start, end = self.written.start(condition.span), self.written.end(condition.span)
+            start = self.written.start(condition.span)
+            end = self.written.end(condition.span)
             before = self.written.text[head:start]
             keyword = re.search(r"\s*\bif\s*$", before)
             if keyword is not None:
@@ -182,7 +184,8 @@ class _EditFinder:
 
     def mutate_body(self, body: tuple[syntax.Statement, ...], numbers: tuple[str, ...]) -> Iterator[Edit]:
         for statement in body:
-            start, end = self.written.start(statement.span), self.written.end(statement.span)
+            start = self.written.start(statement.span)
+            end = self.written.end(statement.span)
             match statement:
                 case syntax.IfStatement(arms):
                     for arm in arms:
@@ -224,7 +227,8 @@ class _EditFinder:
         """Mutate the condition of an `if`, and replace it with `true` unless it is a conjunction."""
         yield from self.mutate_expression(condition)
         if not (isinstance(condition, syntax.Binary) and condition.operator == "and"):
-            start, end = self.written.start(condition.span), self.written.end(condition.span)
+            start = self.written.start(condition.span)
+            end = self.written.end(condition.span)
             says = f"make `if {self.written.get_text(start, end)}` always true"
             yield Edit(MutationOperator.GUARD, start, end, "true", says)
 
@@ -265,7 +269,8 @@ class _EditFinder:
     def _swap_numbers(self, values: tuple[syntax.Expression, ...], numbers: tuple[str, ...]) -> Iterator[Edit]:
         for value in values:
             if isinstance(value, syntax.NameOf) and value.word.text in numbers:
-                start, end = self.written.start(value.span), self.written.end(value.span)
+                start = self.written.start(value.span)
+                end = self.written.end(value.span)
                 for other in numbers:
                     if other != value.word.text:
                         yield Edit(MutationOperator.STALE, start, end, other, f"replace `{value.word}` with `{other}`")
@@ -333,7 +338,8 @@ class _EditFinder:
         fresh_name = "anybody"
         while fresh_name in self.written.text:
             fresh_name += "_"
-        start, end = self.written.start(part.span), self.written.end(part.span)
+        start = self.written.start(part.span)
+        end = self.written.end(part.span)
         for kind in self.kinds:
             replacement = (
                 f"(exists {fresh_name} in {kind}: quorum({self.written.get_span_text(members.span)} + "

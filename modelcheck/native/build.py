@@ -266,7 +266,8 @@ def _try_compilers(target: Target) -> Steps:
 
 def _compile(target: Target, command: tuple[str, ...], suffix: str) -> Steps:
     """Compile a library (`.so`) or an object file (`.o`) with one compiler, unless it is cached."""
-    directory, key = writable_cache(), _cache_key(target, command, suffix)
+    directory = writable_cache()
+    key = _cache_key(target, command, suffix)
     if cached := library_cache.find(directory, key):
         return cached
     objects = [str(_compile_engine(target.engine, command))] if target.engine else []

@@ -25,7 +25,8 @@ def emit_canonical(layout: Layout) -> str:
     sizes = layout.model.sizes
     sort_functions, exchanges, sorts, refined_sorts, last_tests = [], [], [], [], []
     for kind in kinds:
-        name, first = _get_name(layout, kind), _get_first_process(layout, kind)
+        name = _get_name(layout, kind)
+        first = _get_first_process(layout, kind)
         words = {"$KIND": name, "$SIZE": sizes[kind], "$FIRST": first, "$END": first + sizes[kind]}
         sort_functions.append(read_c_source("canonical_sort.c", words).rstrip())
         exchanges.append(read_c_source("canonical_exchanges.c", words).rstrip())
@@ -67,7 +68,8 @@ def _emit_row(layout: Layout, kind: int, process: str) -> str:
 
 def _emit_signature_loop(layout: Layout, kind: int) -> str:
     """Return a C loop that computes the signature of each process of a type from its own row."""
-    name, row = _get_name(layout, kind), _emit_row(layout, kind, "i")
+    name = _get_name(layout, kind)
+    row = _emit_row(layout, kind, "i")
     side = f" + side_signature(rows, {name}___side({row}))" if layout.has_sides else ""
     return (
         f"    for (uint64_t i = 0; i < {layout.model.sizes[kind]}; i++) "
@@ -81,13 +83,15 @@ def _emit_refinement_loop(layout: Layout, kind: int, symmetric: Sequence[int]) -
     The processes are already sorted by signature, so tied ones are adjacent.
     """
     sizes = layout.model.sizes
-    name, row = _get_name(layout, kind), _emit_row(layout, kind, "i")
+    name = _get_name(layout, kind)
+    row = _emit_row(layout, kind, "i")
     yield f"    for (uint64_t i = 0; i < {sizes[kind]}; i++) {{"
     yield f"        const uint64_t *const own = sign + {_get_first_process(layout, kind)} + i;"
     yield f"        if (!(i > 0 && own[-1] == *own) && !(i + 1 < {sizes[kind]} && own[1] == *own)) continue;"
     yield "        uint64_t sum = 0;"
     for other in range(len(sizes)):
-        other_name, other_row = _get_name(layout, other), _emit_row(layout, other, "j")
+        other_name = _get_name(layout, other)
+        other_row = _emit_row(layout, other, "j")
         skip = "if (j != i) " if other == kind else ""
         signature = f"sign[{_get_first_process(layout, other)} + j]"
         incoming = f"about_{other_name}___{name}({other_row}, i)"

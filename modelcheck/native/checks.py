@@ -38,7 +38,8 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
         "    (void)from;\n    emit(w, state, step, seen);\n}"
     )
     for index, kind in enumerate(e.model.protocol.kinds):
-        words, capacity = emit_number(e.layout.rows[index].words), emit_capacity(e.layout.rows[index].words)
+        words = emit_number(e.layout.rows[index].words)
+        capacity = emit_capacity(e.layout.rows[index].words)
         own_row = e.row(index, "me", "{}")
         yield (
             f"/* The part of `commit_{kind.name}` for a step that changes the state. */\n"

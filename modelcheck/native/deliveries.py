@@ -103,7 +103,8 @@ def from_links(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     for sender, sending_kind in enumerate(e.model.protocol.kinds):
         if not e.layout.code_ranges(sending_kind.name, kind.name):
             continue
-        link, row = f"{sending_kind.name}___{kind.name}", e.row(sender, "j", "from")
+        link = f"{sending_kind.name}___{kind.name}"
+        row = e.row(sender, "j", "from")
         is_duplicate = f"i > 0 && cell_{link}({row}, me, i - 1) == code" if e.model.network.reordering else "0"
         first = "1" if e.model.network.reordering else "i == 0"
         may_fail = f"model_phase == FAULTY{_emit_not_spared(e, sending_kind.name, kind.name)}"

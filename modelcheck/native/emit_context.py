@@ -107,7 +107,8 @@ class EmitContext:
         """
         if not self.reductions.partial_order:
             return self.emit_process_loop(index, body)
-        offset, size = sum(self.model.sizes[:index]), self.model.sizes[index]
+        offset = sum(self.model.sizes[:index])
+        size = self.model.sizes[index]
         header = f"int64_t me = first > {offset} ? first - {offset} : 0; me < {size} && me < last - {offset}; me++"
         return f"    for ({header}) {{\n{body}\n    }}"
 

@@ -85,7 +85,8 @@ class Explorer:
         state = None if words is None else (c_uint64 * width)(*words)
         capacity = 256
         while True:
-            out, steps = (c_uint64 * (capacity * width))(), (c_uint32 * capacity)()
+            out = (c_uint64 * (capacity * width))()
+            steps = (c_uint32 * capacity)()
             count = self.core.search_successors(state, out, steps, capacity)
             if count == 2**64 - 1:
                 raise MemoryError
@@ -177,14 +178,16 @@ def run_cancellable(
             ended.set()
 
     with cancel_on_interrupt(cancel):
-        watch_at, cpu_seconds = time.monotonic() + every, time.process_time()
+        watch_at = time.monotonic() + every
+        cpu_seconds = time.process_time()
         if optimizer is not None:
             optimizer.poll()  # for a long series of short calls
         Thread(target=work, daemon=True).start()
         try:
             while not ended.wait(min(every, POLL_INTERVAL_SECONDS)):
                 if optimizer is not None:
-                    previous, cpu_seconds = cpu_seconds, time.process_time()
+                    previous = cpu_seconds
+                    cpu_seconds = time.process_time()
                     optimizer.record(cpu_seconds - previous)
                     optimizer.poll()
                 if watch is not None and time.monotonic() >= watch_at:
@@ -275,7 +278,8 @@ class NativeSearch:
         flags = library.search_bounds(self._search)
         hits = []
         for number, checked in enumerate(emitted.checked):
-            depth, state = c_uint32(), (c_uint64 * emitted.layout.words)()
+            depth = c_uint32()
+            state = (c_uint64 * emitted.layout.words)()
             if library.search_hit(self._search, number, byref(depth), state):
                 hits.append(Hit(checked, depth.value + int(checked.in_step), tuple(state)))
         return Outcome(

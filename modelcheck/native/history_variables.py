@@ -112,7 +112,8 @@ def _emit_link_loops(
     rows: str,
 ) -> str:
     index = layout.model.kind_index[message.sender]
-    receiver, receivers = local_name(part.receiver), layout.model.size(message.receiver)
+    receiver = local_name(part.receiver)
+    receivers = layout.model.size(message.receiver)
 
     def emit_positions(
         of: str, parameters: tuple[Local, ...], first: str, inner: Callable[[str], str], excluded: str | None = None

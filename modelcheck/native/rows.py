@@ -29,7 +29,8 @@ def emit_cell_position(block: Block, cell: str | int) -> tuple[str, str]:
     if isinstance(cell, int):
         return word, shift
     spans_words, per_word = emit_number(block.count > block.per_word), emit_number(block.per_word)
-    index, width = f"(uint64_t)({cell})", emit_number(block.width)
+    index = f"(uint64_t)({cell})"
+    width = emit_number(block.width)
     return (
         f"{word} + ({spans_words} ? {index} / {per_word} : 0)",
         f"({shift} + ({spans_words} ? {index} % {per_word} : {index}) * {width})",
@@ -131,7 +132,8 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
         # These are the values of flags without a bit. Such a timer is armed whenever its process is up.
         defaults = {"up": "1", "side": "0"} | {f"armed_{timer.name}": f"{kind.name}___up(row)" for timer in kind.timers}
         for flag, default in defaults.items():
-            block, has_bit = row.get_block(flag), flag in row.blocks
+            block = row.get_block(flag)
+            has_bit = flag in row.blocks
             read = emit_if(has_bit, f"return (int64_t){get(block, 'row')};")
             yield (
                 f"static inline int64_t {kind.name}___{flag}(const uint64_t *row)\n"
@@ -182,7 +184,8 @@ def emit_pack_functions(layout: Layout) -> str:
         row_word, row_bit, word, bit, _ = map(emit_number, chunk)
         return f"rows[{row_word}] |= (state[{word}] >> {bit} & {emit_mask(chunk.length)}) << {row_bit};"
 
-    chunks, placeholder = list(_iter_chunks(layout)), _Chunk(0, 0, 0, 0, 0)
+    chunks = list(_iter_chunks(layout))
+    placeholder = _Chunk(0, 0, 0, 0, 0)
     return f"""
 static inline void pack(const uint64_t *restrict rows, uint64_t *restrict state)
 {{

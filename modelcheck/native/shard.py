@@ -68,7 +68,8 @@ def add_sharding(emitted: ModelSource) -> ModelSource:
 
 
 def _load_library(text: str) -> ctypes.CDLL:
-    library, words = load(build(text)), POINTER(c_uint64)
+    library = load(build(text))
+    words = POINTER(c_uint64)
     library.part_new.argtypes = [POINTER(_Options), POINTER(c_int), words]
     library.part_new.restype = c_void_p
     arguments: dict[str, list[type[Any]]] = {
@@ -180,7 +181,8 @@ class Shard:
     def read(self, level: int, first: int, count: int) -> PackedStates:
         """Return up to `count` states of a level, starting at index `first`, in the format of `restore`."""
         available = max(sum(self._level_ends[level + 1]) - sum(self._level_ends[level]) - first, 0)
-        states, offset = _allocate(min(count, available) * self.state_bytes), 0
+        states = _allocate(min(count, available) * self.state_bytes)
+        offset = 0
         for log, begin, end in zip(self._logs, self._level_ends[level], self._level_ends[level + 1], strict=True):
             skipped = min(first, end - begin)
             taken = min(count, end - begin - skipped)
@@ -241,7 +243,8 @@ class Shard:
         return sum(self._level_ends[-1]) - sum(self._level_ends[-2])
 
     def _figures(self) -> tuple[_Figures, int, list[int]]:
-        figures, covered = _Figures(), (c_uint64 * (self._covers // 64 + 1))()
+        figures = _Figures()
+        covered = (c_uint64 * (self._covers // 64 + 1))()
         hits = (c_uint64 * (self._properties * self._words))()
         self._core.part_figures(self._part, byref(figures), covered, hits)
         return figures, sum(word << 64 * i for i, word in enumerate(covered)), list(hits)

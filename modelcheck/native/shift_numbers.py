@@ -60,7 +60,8 @@ def _emit_epoch_shift(layout: Layout, number: int, epoch: Epoch) -> str:
         drop_stale = f"if (model_rebasing == REBASE_DROPPING_STALE) {{ {drop} }}"
         shift_messages = emit_message_loops(_emit_move_bit)
     else:
-        drop_stale, shift_messages = "", emit_message_loops(_emit_lower_code)
+        drop_stale = ""
+        shift_messages = emit_message_loops(_emit_lower_code)
     return f"""
     if (!model_rebasing) return;
     uint64_t least = UINT64_MAX;

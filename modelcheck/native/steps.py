@@ -65,7 +65,8 @@ def _emit_steps(e: EmitContext, timeouts: Timeouts, passing: Callable[[EmitConte
 
 def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     """Yield C code that fires the timers of process `me`, which must be able to act."""
-    row, copy_row = e.row(index, "me", "from"), e.copy_row(index)
+    row = e.row(index, "me", "from")
+    copy_row = e.copy_row(index)
     for timer in kind.timers:
         armed = f"{kind.name}___armed_{timer.name}"
         due = f"{armed}({row}) && {may_fire(e, kind, timer.name, row)}"

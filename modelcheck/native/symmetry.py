@@ -164,7 +164,8 @@ def _emit_swap_plan(plan: _SwapPlan, pairs: list[tuple[int, int]]) -> str:
     for pair in pairs:
         trades = plan.across.get(pair, [])
         fields += [value for trade in trades + [(0, 0, 0, 0, 0)] * (max_trades - len(trades)) for value in trade]
-    count, table = emit_number(max_trades), f"(const struct trade *){emit_table(fields, 16)}"
+    count = emit_number(max_trades)
+    table = f"(const struct trade *){emit_table(fields, 16)}"
     across = f"for (int i = 0; i < {count}; i++) trade_fields(row, {table} + pair * {count} + i);"
     return emit_each(sorted(plan.within), emit_delta_swap, (0, "")) + emit_if(max_trades > 0, across)
 

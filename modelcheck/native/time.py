@@ -51,7 +51,8 @@ def emit_tick_step(e: EmitContext) -> Iterator[str]:
 
 def _emit_advance_pause(e: EmitContext, pause: PauseClock) -> str:
     index = e.model.kind_index[pause.kind]
-    row, lasted = e.row(index, "me", "rows"), f"{pause.kind}__{pause.lasted}"
+    row = e.row(index, "me", "rows")
+    lasted = f"{pause.kind}__{pause.lasted}"
     return e.emit_process_loop(
         index,
         f"""
@@ -63,7 +64,8 @@ def _emit_advance_pause(e: EmitContext, pause: PauseClock) -> str:
 
 def _emit_advance_timer(e: EmitContext, clock: TimerClock) -> str:
     index = e.model.kind_index[clock.kind]
-    row, name = e.row(index, "me", "rows"), f"{clock.kind}__{clock.variable}"
+    row = e.row(index, "me", "rows")
+    name = f"{clock.kind}__{clock.variable}"
     paused = emit_flag_test(e, e.model.protocol.kinds[index], Flag.PAUSED, row)
     return e.emit_process_loop(
         index,
@@ -86,7 +88,8 @@ def _emit_age_messages(e: EmitContext, delay: int) -> Iterator[str]:
             ranges = e.layout.code_ranges(sending.name, receiving.name)
             if not ranges:
                 continue
-            link, row = f"{sending.name}___{receiving.name}", e.row(sender, "j", "rows")
+            link = f"{sending.name}___{receiving.name}"
+            row = e.row(sender, "j", "rows")
             sides = f"{receiving.name}___side({to}) == {sending.name}___side({e.row(sender, 'j', 'from')})"
             first = "".join(
                 f"code < {emit_bits(start + count)} ? {emit_bits(start)} : " for _, start, count in ranges[:-1]

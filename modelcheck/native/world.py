@@ -114,7 +114,8 @@ def emit_partition_functions(e: EmitContext) -> Iterator[str]:
         return
     read, write, first = [], [], 0
     for index, kind in e.kinds():
-        row, size = e.row(index, "k", "rows"), e.model.sizes[index]
+        row = e.row(index, "k", "rows")
+        size = e.model.sizes[index]
         loop = f"    for (int k = 0; k < {size}; k++)\n        "
         read.append(f"{loop}cut |= (uint64_t){kind.name}___side({row}) << ({first} + k);")
         write.append(f"{loop}set_{kind.name}___side({row}, (int64_t)(cut >> ({first} + k) & 1));")

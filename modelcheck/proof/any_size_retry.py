@@ -40,7 +40,9 @@ def retry_any_size(
 
     Small sizes often hold for reasons that do not generalize, and the cores of large sizes take longer to minimize.
     """
-    any_size, proof, until = covered[0], proofs[None], deadline_after(GUIDED_TOTAL_TIME_FACTOR * ask.seconds)
+    any_size = covered[0]
+    proof = proofs[None]
+    until = deadline_after(GUIDED_TOTAL_TIME_FACTOR * ask.seconds)
     for item in covered[1:]:
         if not proof.proved and item.size in proofs and proofs[item.size].proved:
             proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, until)

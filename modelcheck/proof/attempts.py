@@ -87,13 +87,15 @@ class Attempts:
         Raises:
             SpecError: The language cannot express a clause.
         """
-        extended, clauses = append_clauses(self.protocol, invariant.declarations), invariant.clauses
+        extended = append_clauses(self.protocol, invariant.declarations)
+        clauses = invariant.clauses
         limited = replace(self.wanted, seconds=seconds)
         solved = {size.size: size for size in list_unfinished_sizes(extended, self.wanted, assumptions)}
 
         def make_proof(sizes: tuple[SizeProof, ...]) -> Proof:
             network, faults, without = assumptions.network, assumptions.faults, assumptions.without
-            found, unproved = invariant.declarations, list_open_goals(sizes)
+            found = invariant.declarations
+            unproved = list_open_goals(sizes)
             return Proof(
                 self.protocol, extended, clauses, found, sizes, z3_version(), network, faults, unproved, without
             )

@@ -161,7 +161,8 @@ class _Candidates:
     def __init__(self, create_source: SourceFactory, gap: InvariantGap) -> None:
         self._proof = proof = gap.part
         settings = make_search_settings(proof.protocol, proof.assumptions)
-        singletons, original = find_singleton_kinds(proof.protocol), settings[FIRST_SIZE].protocol
+        singletons = find_singleton_kinds(proof.protocol)
+        original = settings[FIRST_SIZE].protocol
         reduced = reduce_pair_token(original)
         if reduced is not None:
             settings = {size: replace(setting, protocol=reduced) for size, setting in settings.items()}

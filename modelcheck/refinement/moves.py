@@ -178,7 +178,8 @@ class Process:
         for send in run.sent:
             message = setting.messages[send.message]
             for number, process in enumerate(setting.processes[message.receiver]):
-                columns, carries = iter(send.carries(process)), list[Formula]()
+                columns = iter(send.carries(process))
+                carries = list[Formula]()
                 for _, of in message.parameters:
                     carries += words.flatten(
                         from_columns(setting, tuple(next(columns) for _ in setting.columns(of)), of), of
@@ -216,7 +217,9 @@ class Process:
         setting = self.words.setting
         kinds = [kind_in(declared.local.type) for declared in handler.choices]
         for numbers in product(*(range(len(setting.processes[kind])) for kind in kinds)):
-            chosen, is_allowed, ready = tuple(map(Name, kinds, numbers)), TRUE, run
+            chosen = tuple(map(Name, kinds, numbers))
+            is_allowed = TRUE
+            ready = run
             for choice, name in zip(handler.choices, chosen, strict=True):
                 process = setting.processes[name.kind][name.number]
                 is_allowed = conjunction(

@@ -38,7 +38,8 @@ def prove_recovery(
     goals = [claim.name for claim in list_recovers(pair.full)]
     if not goals or find_unschedulable(pair.full, pair.full.network):
         return ()
-    protocol, inherited = _add_stored_clauses(pair.full), _list_shared_invariants(pair)
+    protocol = _add_stored_clauses(pair.full)
+    inherited = _list_shared_invariants(pair)
     instances: dict[int | None, tuple[Setting, Sequence[Claim]]] = {}
 
     def instantiate(size: int | None) -> tuple[Setting, Sequence[Claim]]:

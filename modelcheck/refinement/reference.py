@@ -66,10 +66,8 @@ class ModelPair:
 
     def apply_mapping(self, name: Name, process: ProcessState) -> ProcessState:
         """Apply the refinement mapping to a process of the full spec."""
-        kind, scope = (
-            self.core.kinds[name.kind],
-            build_property_scope(self.full, embed_process(self.full, name, process), name),
-        )
+        kind = self.core.kinds[name.kind]
+        scope = build_property_scope(self.full, embed_process(self.full, name, process), name)
         return ProcessState(
             tuple(evaluate(self.pair.seen[kind.name, member.name], scope) for member in kind.variables),
             tuple(process.armed[self.full.timer_index[kind.name, member.name]] for member in kind.timers),
@@ -116,10 +114,8 @@ class ModelPair:
         options = [handled for _, handled in self.list_core_matches(name, before, step)]
         if done.process is None:
             return any(item.process is None for item in options)
-        after, sent = (
-            self.apply_mapping(name, done.process),
-            {item for item in done.sent if self.pair.declares_message(item.message)},
-        )
+        after = self.apply_mapping(name, done.process)
+        sent = {item for item in done.sent if self.pair.declares_message(item.message)}
         if not any(item.process == after and sent <= set(item.sent) for item in options):
             return False
         own, mapped_token = self.tokens(name, done.process)
@@ -164,7 +160,8 @@ def find_unmatched_step(both: ModelPair, most: int) -> UnmatchedStep | None:
         for successor in list_successors(model, state):
             path, step = (*paths[state], successor), successor.step
             if step.process is not None and step.kind not in OF_NO_PROCESS:
-                before, done = process_state(model, state, step.process), extract_effect(model, step.process, successor)
+                before = process_state(model, state, step.process)
+                done = extract_effect(model, step.process, successor)
                 if not both.is_of_core(step.process, before, step, done):
                     return UnmatchedStep(both, step.process, before, step, done, Trace(model, start, path))
             if successor.state is not None and successor.state not in paths:

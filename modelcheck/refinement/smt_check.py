@@ -55,7 +55,8 @@ def check_refinement_at_size(pair: Pair, size: int, seconds: float) -> SizeResul
 
 
 def _check_size(pair: Pair, size: int, seconds: float, cache_key: str) -> SizeResult:
-    steps, invariants = 0, list[str]()
+    steps = 0
+    invariants = list[str]()
     for kind in pair.full.kinds:
         queries = _RefinementQueries(pair, size, kind.name, seconds)
         try:
@@ -183,7 +184,9 @@ class _RefinementQueries:
 
     def find_counterexample(self, move: Move) -> UnmatchedStep | None:
         """Return a counterexample in which the core cannot match `move`, or None. Raises SolverTimeoutError."""
-        full, core, after = self.full, self.core, self._map_state(move.after)
+        full = self.full
+        core = self.core
+        after = self._map_state(move.after)
         sent = [send for send in move.sent if self.pair.declares_message(send.message)]
 
         def encode_match(option: Move) -> Formula:
@@ -235,7 +238,8 @@ class _RefinementQueries:
         founders = next((frozenset(n for n, item in enumerate(held) if evaluate(item)) for held in founding), None)
         both = build_model_pair(self.pair, self.size, founders)
         me, *parameters = (value(held, of) for held, of in self._iter_parameters(move))
-        name, timers = Name(self.kind, me), words.setting.kinds[self.kind].timers
+        name = Name(self.kind, me)
+        timers = words.setting.kinds[self.kind].timers
         before = ProcessState(
             tuple(value(full.before[variable], of) for variable, of in full.types.items()),
             tuple(value(full.before[name_timer_flag(timer.name)], BOOL) for timer in timers),

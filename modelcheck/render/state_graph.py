@@ -196,7 +196,8 @@ def _describe_clocks(
     model: Model, clocks: Clocks, state: State, name: Name, initial_process: ProcessState
 ) -> Iterator[str]:
     """Describe how long a process's timers have been running and how long it has been paused."""
-    tick, pause = clocks.timing.tick, clocks.pause(name.kind)
+    tick = clocks.timing.tick
+    pause = clocks.pause(name.kind)
     values, initial_values = process_state(model, state, name).values, initial_process.values
     for clock in (clock for clock in clocks.timers if clock.kind == name.kind):
         index = model.variable_index[name.kind, clock.variable]

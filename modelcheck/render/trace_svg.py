@@ -298,7 +298,8 @@ def _draw_legend(narrative: TraceDescription, top: float) -> Iterator[str]:
     """Draw a legend for the symbols that occur in the diagram."""
     standings = {standing for scene in (narrative.start, *narrative.scenes) for standing in scene.standings}
     kinds = {scene.kind for scene in narrative.scenes}
-    x, y = float(MARGIN_PIXELS), top - 4
+    x = float(MARGIN_PIXELS)
+    y = top - 4
     if any(s.token is not None for s in standings):
         yield f'<rect class="leading" x="{x}" y="{y - 8}" width="9" height="16"/>'
         yield _draw_text(x + 16, top, "leads", "aside")

@@ -109,7 +109,8 @@ def _convert_exploration(exploration: Exploration) -> ExplorationPart:
 
 
 def _convert_search(outcome: Outcome) -> Search:
-    sampled, is_shortest = outcome.sampled, any(hit.is_shortest for hit in outcome.violations)
+    sampled = outcome.sampled
+    is_shortest = any(hit.is_shortest for hit in outcome.violations)
     return Search(
         status=outcome.status.name.lower(),
         states=outcome.states,

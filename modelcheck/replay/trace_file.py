@@ -299,7 +299,8 @@ def _parse_timing(file: File, protocol: Protocol) -> ir.Timing | None:
 
 def _parse_faults(file: File, protocol: Protocol) -> tuple[ir.Fault, ...]:
     """Parse the trace's faults, accepting only lists that a spec could declare."""
-    kinds, known = [kind.name for kind in protocol.kinds], {kind.value: kind for kind in ir.FaultKind}
+    kinds = [kind.name for kind in protocol.kinds]
+    known = {kind.value: kind for kind in ir.FaultKind}
     for part in file.faults:
         if part.of is not None and part.of not in kinds:
             raise TraceError(f"`faults`: unknown process type `{part.of}`")

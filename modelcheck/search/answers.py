@@ -92,8 +92,10 @@ def iter_property_results(
         if liveness_result is not None and liveness_result.holds:
             result = Result.HOLDS
         elif liveness_result is not None and liveness_result.is_violated:
-            result, length = Result.VIOLATED, len(liveness_result.trace or ())
-        kind, without = declared.kind.value, _list_excluded_faults(declared)
+            result = Result.VIOLATED
+            length = len(liveness_result.trace or ())
+        kind = declared.kind.value
+        without = _list_excluded_faults(declared)
         yield PropertyResult(declared.name, kind, declared.description, result, length, without)
 
 

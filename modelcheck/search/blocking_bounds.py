@@ -63,7 +63,10 @@ def _probe_row(
                 return
             if newly_covered:
                 # Keep this bound raised, so that items that depend on two bounds are found too.
-                raised, row, options, made_progress = (*raised, bound), higher, replace(options, faults=faults), True
+                raised = (*raised, bound)
+                row = higher
+                options = replace(options, faults=faults)
+                made_progress = True
                 blocking_bounds |= dict.fromkeys(newly_covered, ", ".join(raised))
                 break
 

@@ -234,12 +234,15 @@ def _compile_search(
     """
     emitted = emit(model, reductions)
     if spread is not None:
-        native, other_variant = compile_model(add_sharding(emitted)), to_be_kept(emitted)
+        native = compile_model(add_sharding(emitted))
+        other_variant = to_be_kept(emitted)
     elif checkpoint_directory is not None:
-        native, other_variant = compile_with_checkpoints(emitted), add_sharding(emitted)
+        native = compile_with_checkpoints(emitted)
+        other_variant = add_sharding(emitted)
     else:
         # A model that supports a proof has few reductions and a short time limit.
-        native, other_variant = compile_tiered(emitted, expect_long_search=model.for_proofs), add_sharding(emitted)
+        native = compile_tiered(emitted, expect_long_search=model.for_proofs)
+        other_variant = add_sharding(emitted)
 
     def open_search(limits: Limits) -> NativeSearch | ShardedSearch:
         if spread is not None:

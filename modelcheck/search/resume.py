@@ -25,7 +25,8 @@ def run_resumable_check(
     """Call `run_check`, reusing and saving checkpointed explorations. `reuse` applies only without a checkpoint."""
     if not is_keeping():
         return run_check(protocol, check, options, watch, remarked=remarked, reuse=reuse, next_check=next_check)
-    key, numbers = digest_key((protocol, check)), count()
+    key = digest_key((protocol, check))
+    numbers = count()
     max_models = 2 * len(build_models(protocol, check, options))  # Proof-only invariants can split each model in two.
     entries = [_ExplorationCache((key, number), options) for number in range(max_models)]
     known = {number: entry.found for number, entry in enumerate(entries) if entry.found is not None}

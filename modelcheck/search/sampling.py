@@ -53,7 +53,8 @@ def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling) ->
         yield _RandomWalkSearch(explorer, limits, sampling)
 
     active_reductions = tuple(sorted(explorer.reductions.names - {SYMMETRY}))
-    symmetric, symmetry = explorer.reductions.symmetry, describe_symmetry(model, choice)
+    symmetric = explorer.reductions.symmetry
+    symmetry = describe_symmetry(model, choice)
     return Engine("native", symmetric, symmetry, active_reductions, reductions.left_out, search)
 
 

@@ -122,7 +122,10 @@ def _collect_events(model: Model, limit: int) -> tuple[dict[Event, frozenset[int
     start = take_initial_step(model)
     if start.state is None:
         return events, 0, True
-    covered, seen_keys, seen_states, visited = set(start.taken), set[object](), {start.state}, 0
+    covered = set(start.taken)
+    seen_keys = set[object]()
+    seen_states = {start.state}
+    visited = 0
     queues: tuple[deque[State], ...] = (deque([start.state]), deque(), deque(), deque())
     with pause_garbage_collector():
         while visited < limit and any(queues):

@@ -33,7 +33,8 @@ class RayPool:
         ):
             raise ClusterError(f"this cluster has enough cores for at most {most} workers; lower --workers")
         chosen = list(islice(cycle(available), workers or len(available)))
-        self._actor, self._threads = self._ray.remote(enable_task_events=False)(Worker), threads
+        self._actor = self._ray.remote(enable_task_events=False)(Worker)
+        self._threads = threads
         self._cores = {machine.name: machine.cores // sharers for machine, sharers in Counter(chosen).items()}
         """The number of cores that each worker on a machine may request from Ray."""
         self.places = [self._make_place(machine, chosen.count(machine)) for machine in chosen]

@@ -66,7 +66,9 @@ class ReplicaMap:
         """
         is_whole = self._empty_workers <= self._keepers.keys()
         if not is_whole:
-            self._empty_workers, self._keepers, self._shares = set(self._workers), {}, []
+            self._empty_workers = set(self._workers)
+            self._keepers = {}
+            self._shares = []
         del self._shares[len(levels) :]
         others = (worker for worker in self._workers if worker not in self._empty_workers)
         self._wait(self._call(worker, "back_to", len(self._shares), self._task(worker)) for worker in others)

@@ -138,7 +138,8 @@ class ShardedSearch:
         """Run the search, like `NativeSearch.run`. Raises NumberOverflowError, CheckpointError, or a worker's
         CompilerNotFoundError or CompilationError.
         """
-        self._watch, self._began = watch, time.monotonic()
+        self._watch = watch
+        self._began = time.monotonic()
         with cancel_on_interrupt(self.cancel):
             try:
                 status = self._retry_on_worker_loss(self._search_levels)
@@ -170,7 +171,8 @@ class ShardedSearch:
                 return work()
             except WorkerLostError:
                 depth = len(self._totals.levels)
-                losses, farthest = 1 if depth > farthest else losses + 1, max(depth, farthest)
+                losses = 1 if depth > farthest else losses + 1
+                farthest = max(depth, farthest)
                 self._next, self._is_repaired, is_lost = [], False, True
                 if losses == MAX_WORKER_FAILURES:
                     raise _SearchStoppedError(Status.LOST) from None
@@ -187,7 +189,8 @@ class ShardedSearch:
             if not totals.levels[-1]:
                 with suppress(OSError):  # The answer does not depend on this checkpoint.
                     self._checkpoint()
-                self._totals, self._next = msgspec.structs.replace(totals, levels=totals.levels[:-1]), []
+                self._totals = msgspec.structs.replace(totals, levels=totals.levels[:-1])
+                self._next = []
                 return Status.VIOLATION if totals.is_violated(emitted) else Status.EXHAUSTED
             self._holding.add([part.fresh for part in self._next])
             self._totals, self._next = totals, []
@@ -279,7 +282,8 @@ class ShardedSearch:
                 requests = [self._team.call(to, "before", depth - len(path), path[-1])[0] for to in workers]
                 path.append(min(state for state in self._team.results(requests, self._tick) if state is not None))
 
-        self._is_cancelled, self._began = False, time.monotonic()
+        self._is_cancelled = False
+        self._began = time.monotonic()
         with cancel_on_interrupt(self.cancel):
             try:
                 self._retry_on_worker_loss(walk_back)

@@ -74,7 +74,8 @@ def _is_start(step: Step) -> bool:
 
 def _find_coverage_points(model: Model, before: State, name: Name, taken: ReplayedStep) -> frozenset[int]:
     """Return the coverage points that a step reaches."""
-    step, process = taken.expected.step, process_state(model, before, name)
+    step = taken.expected.step
+    process = process_state(model, before, name)
     handled: EventEffect | None
     if _is_start(step):
         handled = on_start(model, name, process)

@@ -64,7 +64,8 @@ class Side:
 
     def _translate_state(self, name: Name, raw: bytes) -> msgspec.Raw:
         own, whole = self.own.kinds[name.kind], self.whole.kinds[name.kind]
-        held, at_first = parse_state(self.own, name.kind, raw), process_at_first(self.whole, name)
+        held = parse_state(self.own, name.kind, raw)
+        at_first = process_at_first(self.whole, name)
         values = {item.name: _to_json(value, {}) for item, value in zip(whole.variables, at_first.values, strict=True)}
         for variable, value in zip(own.variables, held.values, strict=True):
             values[self._rename_variable(variable)] = _to_json(value, self.renaming.values)
@@ -118,7 +119,8 @@ def as_one(cluster: MixedCluster, traces: Traces) -> Traces:
     def translate(history: History) -> History:
         runs = []
         for run in history.runs:
-            side, steps = old if run.of_other else new, list[Line]()
+            side = old if run.of_other else new
+            steps = list[Line]()
             try:
                 steps.extend(side.translate_line(history.process, line) for line in run.steps)
             except InvalidValueError as error:

@@ -84,7 +84,8 @@ class Monitor:
         whole = self.whole
         entry = whole.processes[whole.by_address[process]]
         line = line_from(text) if side is None else side.translate_line(entry.history.process, line_from(text))
-        before, taken = self._get_state_numbers(), len(whole.taken)
+        before = self._get_state_numbers()
+        taken = len(whole.taken)
         runs = entry.history.runs
         assert isinstance(runs, list)
         try:

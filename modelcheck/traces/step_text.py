@@ -50,7 +50,8 @@ def describe_step(model: Model, step: Step) -> str:
 
 
 def _describe_action(model: Model, step: Step) -> str:
-    process, definition = step.process, find_step(step.kind.value)
+    process = step.process
+    definition = find_step(step.kind.value)
     if isinstance(definition, ProcessStep):
         return f"{process} {definition.words}"
     match step.kind:

@@ -253,7 +253,8 @@ class Evaluation(ABC):
                 raise UnsupportedSourceError(f"a call of `{name}`", node)
 
     def _build_state(self, declared: ast.ClassDef, keywords: Sequence[ast.keyword], node: ast.AST) -> ObjectValue:
-        fields, types = fields_of(declared), self.module.variables
+        fields = fields_of(declared)
+        types = self.module.variables
         arguments = {keyword.arg: self.evaluate(keyword.value) for keyword in keywords if keyword.arg is not None}
         if not set(arguments) <= set(fields) or len(arguments) < len(keywords):
             raise UnsupportedSourceError("the fields of a state", node)
@@ -331,7 +332,8 @@ class Evaluation(ABC):
                 if not isinstance(held, Entries):
                     raise UnsupportedSourceError("a map", node)
                 kept: dict[logic.Term, Symbolic] = {}
-                before, sent = self.locals, len(self.effects.sent)
+                before = self.locals
+                sent = len(self.effects.sent)
                 for process in self.setting.processes[held.key]:
                     self.locals = {**before, target: held.at(process)}
                     entry = self.evaluate(given.elt)

@@ -144,7 +144,8 @@ def _check_fields(
     for node in state.body:
         if not isinstance(node, ast.AnnAssign) or not isinstance(node.target, ast.Name):
             continue
-        name, written = node.target.id, ast.unparse(node.annotation)
+        name = node.target.id
+        written = ast.unparse(node.annotation)
         wanted = {"frozenset[str]"}
         if name in names.variables:
             wanted = _annotations(kind.variable(names.variables[name]).type, messages.constants)

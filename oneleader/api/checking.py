@@ -290,7 +290,8 @@ def _watch_search(progress: Progress) -> Watch:
 
     def watch(model: Model, search: outcome.Progress) -> None:
         nonlocal start
-        now, states = time.monotonic(), search.states
+        now = time.monotonic()
+        states = search.states
         if start is None or start[0] is not model or states < start[2]:
             start = model, now, states
         if search.about:

@@ -120,7 +120,8 @@ def _export_lean(protocol: Protocol, faults: str | None) -> ExportResult:
 
 def _validate_invariant(protocol: Protocol) -> list[str]:
     """Reject a spec that has no state invariant at all, and warn if it has only safety properties."""
-    kinds, name = {declared.kind for declared in protocol.properties}, protocol.source.name
+    kinds = {declared.kind for declared in protocol.properties}
+    name = protocol.source.name
     if PropertyKind.INVARIANT in kinds:
         return []
     if PropertyKind.SAFETY not in kinds and protocol.leader is None:

@@ -38,7 +38,8 @@ from oneleader.spec.protocol import Protocol
 
 SECONDS = 10.0
 """The time limit of each solver query that compares a generated step with the spec."""
-MARK, MARKED = "messages.py", re.compile(rb"^(?:Generated|Emitted) from .* by Oneleader\b", re.MULTILINE)
+MARK = "messages.py"
+MARKED = re.compile(rb"^(?:Generated|Emitted) from .* by Oneleader\b", re.MULTILINE)
 """A directory is a previously generated package if it has this file with this line in it."""
 
 

@@ -25,7 +25,8 @@ def build_unbounded_instance(protocol: Protocol, faults: tuple[Fault, ...] | Non
     faults. Otherwise it defaults to the spec's. Each process type has any number of processes, except for those that
     are singletons in every proof.
     """
-    network, certificate = protocol.network, _certificate(protocol)
+    network = protocol.network
+    certificate = _certificate(protocol)
     if certificate is not None:
         network = certificate.network
         faults = certificate.faults if faults is None else faults

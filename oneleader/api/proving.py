@@ -52,7 +52,8 @@ class FalseClauseError(InputError):
     """A clause that the user gave is false in a reachable state, so it cannot be part of an invariant."""
 
     def __init__(self, counterexample: Counterexample, file: str) -> None:
-        name, steps = counterexample.violated_property, len(counterexample)
+        name = counterexample.violated_property
+        steps = len(counterexample)
         super().__init__(f"`{name}` in {file} is false after these {steps} steps; correct or remove it", "clauses")
         self.counterexample = counterexample
 
@@ -239,7 +240,9 @@ def _prove_or_refute(
     if wanted.search:
         # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
         progress("model-checking the spec first")
-        wrong, proof, is_reused = explore(protocol, protocol.checks[:1]), None, False
+        wrong = explore(protocol, protocol.checks[:1])
+        proof = None
+        is_reused = False
         if wrong is None and use_stored:
             require_solvers()
             previous = load_previous_invariant(protocol) if reuse else ()

@@ -136,10 +136,8 @@ def _report(request: CheckOptions, options: Options, remark: RemarkCallback, ver
 
 def _suggest_memory_options(exploration: Exploration, options: Options) -> Iterator[str]:
     """Yield advice for a native, in-memory search that ran out of memory."""
-    outcome, reduce_after = (
-        exploration.outcome if exploration.engine == "native" else None,
-        options.choice.reduced_after,
-    )
+    outcome = exploration.outcome if exploration.engine == "native" else None
+    reduce_after = options.choice.reduced_after
     if outcome is None or outcome.sampled is not None or outcome.status is not Status.MEMORY:
         return
     is_plain = outcome.reduced_after is None and options.limits.max_depth is None

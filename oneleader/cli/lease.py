@@ -137,7 +137,8 @@ def _analyze_file(
     file: Path, base: Settings, overrides: Mapping[str, int], on_progress: Callable[[str], None]
 ) -> Iterator[ProgramReport]:
     name = "standard input" if file == STANDARD_INPUT else str(file)
-    scan, remark = find_programs(_read(file, name), name), make_remark_printer()
+    scan = find_programs(_read(file, name), name)
+    remark = make_remark_printer()
     analyze = cache(lambda settings: analyze_client_go(settings, remark))
     for note in scan.notes:
         remark(_escape(note))

@@ -41,7 +41,8 @@ def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.mono
         nonlocal last_topic, last_time
         topic = re.sub("[^a-z]+", " ", line)  # ignore the numbers
         if topic != last_topic or clock() >= last_time + SECONDS:
-            last_topic, last_time = topic, clock()
+            last_topic = topic
+            last_time = clock()
             tell(line)
 
     return throttled

@@ -35,7 +35,8 @@ def sample_reference_steps(models: Sequence[Model]) -> Steps:
     protocol = models[0].protocol
     samplings = [sample_steps(model, most, states) for model, most, states in zip(models, MOST, STATES, strict=False)]
     names = map_python_names(protocol)
-    kinds, events = [kind.name for kind in protocol.kinds], list(EVENTS)
+    kinds = [kind.name for kind in protocol.kinds]
+    events = list(EVENTS)
 
     def sort_key(sample: Sample) -> tuple[int, int, str]:
         return kinds.index(sample.name.kind), events.index(sample.step.kind), _get_event_name(sample)

@@ -101,7 +101,8 @@ def show_status_when_slow(title: str) -> Iterator[None]:
     if sys.stderr is None or sys.stdout is None or not sys.stderr.isatty() or os.environ.get("TERM") == "dumb":
         yield
         return
-    status, finished = StatusLine(unwrap_stream(sys.stderr), title), threading.Event()
+    status = StatusLine(unwrap_stream(sys.stderr), title)
+    finished = threading.Event()
 
     def share(stream: TextIO) -> TextIO:
         return cast("TextIO", FilteredStream(cast("TextIO", _SharedStream(unwrap_stream(stream), status))))

@@ -58,7 +58,8 @@ def run(request: TryOptions) -> None:
     random_schedules = [
         generate_scenario(reasons, request.seed, number) for number in range(1, (request.random or 0) + 1)
     ]
-    jobs, results = _choose_job_count(request, place), TrialResults()
+    jobs = _choose_job_count(request, place)
+    results = TrialResults()
 
     def print_result(item: TrialResult) -> None:
         if not request.as_json:

@@ -127,7 +127,8 @@ def _plan_sweep(protocol: Protocol, request: TuneOptions) -> tuple[SweepParamete
     kinds = {fault.kind for fault in protocol.faults}
     if not kinds & {FaultKind.RESTART, FaultKind.CRASH}:
         fail(f"{request.spec}: cannot measure failover, because the spec has no `crash` or `restart` fault")
-    world, sizes = _build_world(protocol, request), _parse_sizes(protocol, request)
+    world = _build_world(protocol, request)
+    sizes = _parse_sizes(protocol, request)
     default_setting = _get_default_setting(protocol, roles)
     electors = sum(
         sizes[kind.name] for kind in protocol.kinds if any(timer.name == roles.election for timer in kind.timers)

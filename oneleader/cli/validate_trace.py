@@ -41,7 +41,8 @@ def run(request: ValidateTraceOptions) -> None:
     try:
         recorded = read_traces(texts, protocol, None if mixed is None else mixed.succession.old)
         if mixed is not None:
-            protocol, recorded = mixed.protocol, as_one(mixed, recorded)
+            protocol = mixed.protocol
+            recorded = as_one(mixed, recorded)
         external = next((history for history in recorded.histories if history.process.kind in request.outside), None)
         if external is not None:
             fail(f"{external.file} is a trace of {external.process}, but --outside declares that process type external")

@@ -118,7 +118,8 @@ def _forget_worker() -> None:
     global _worker, _mutex
     if _worker is not None:
         keep_forever(_worker)
-    _worker, _mutex = None, create_mutex()
+    _worker = None
+    _mutex = create_mutex()
 
 
 os.register_at_fork(after_in_child=_forget_worker)

@@ -45,7 +45,9 @@ class OpenBlocks(Generic[ValueT]):
 
         Some frameworks enter and exit in different threads. Raise `RuntimeError` if the block cannot be identified.
         """
-        frame, caller, blocks = sys._getframe(2), _identify_caller(), self._blocks.copy()
+        frame = sys._getframe(2)
+        caller = _identify_caller()
+        blocks = self._blocks.copy()
         matches = [block for block in reversed(blocks) if block.frame is frame]
         matches = matches or [block for block in blocks if block.caller == caller]
         if not matches and len(blocks) > 1 and not self._are_exclusive:

@@ -127,7 +127,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
             nonlocal status
             if (lead := request.slot / 1000 - now) > MAX_CLOCK_LEAD_SECONDS:
                 raise ClockSkewError(f"{request} starts in {lead:.0f} s on the store's clock. Check both clocks")
-            status, self._token = claims.get_status(request.slot, self._me, now, exclusive=request.exclusive), None
+            status = claims.get_status(request.slot, self._me, now, exclusive=request.exclusive)
+            self._token = None
             if status is SlotStatus.OWNED:
                 # A write that can be read may not have reached the disk or the standby. Only a reply shows that.
                 self._token = claims.slots[request.slot].token
@@ -171,7 +172,8 @@ class ClaimClient(Keeper[int | SlotStatus]):
     async def _update_with_retries(
         self, change: Change, *, until_stopped: bool = False, witness: int | None = None
     ) -> bool:
-        deadline, backoff = time.monotonic() + self.request.timeout, Backoff()
+        deadline = time.monotonic() + self.request.timeout
+        backoff = Backoff()
         while True:
             try:
                 return await self._update(change, witness)

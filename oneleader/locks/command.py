@@ -29,7 +29,8 @@ class _ExitError(Exception):
 
 def run_with_lock(lock: Lock, command: Command) -> int:
     """Run a command whenever the lock is held, until it exits by itself, and return its exit status."""
-    supervisor, status = _Supervisor(command), None
+    supervisor = _Supervisor(command)
+    status = None
     try:
         with supervisor.handle_signals():
             while status is None:

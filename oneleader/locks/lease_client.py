@@ -138,7 +138,8 @@ class LeaseClient(Keeper[int]):
         is_hurried = min(self._ttl, self._timeout or math.inf) < MIN_DIRECT_SECONDS
         if not isinstance(self._service, RedisLock) or is_hurried or has_greenlets():
             return False
-        asked_at, suspended = time.monotonic(), get_suspended_seconds()
+        asked_at = time.monotonic()
+        suspended = get_suspended_seconds()
         grant = self._service.acquire_blocking(self._ttl, loop)
         if grant is None or time.monotonic() - asked_at > DEADLINE_FRACTION * self._ttl / 2:
             return False  # the generated client asks again, and gets the same grant
@@ -161,7 +162,8 @@ class LeaseClient(Keeper[int]):
         assert self._worker is not None
         fraction = BUSY_PACE_FRACTION if len(self._worker.keepers) > MANY_LOCKS else PACE_FRACTION
         pace = min(fraction * self._ttl, max_pace)
-        process, service = _configure_process(self._ttl, pace), self._first_grant or self._service
+        process = _configure_process(self._ttl, pace)
+        service = self._first_grant or self._service
         self._transport = transport = CoordinationTransport(
             service, process, self._ttl, self._receive, self._url.format()
         )

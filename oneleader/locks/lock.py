@@ -145,7 +145,9 @@ class Lock:
 
     @contextlib.asynccontextmanager
     async def _hold_async(self) -> AsyncIterator[Lease]:
-        client, loop, task = self._create_client(), asyncio.get_running_loop(), asyncio.current_task()
+        client = self._create_client()
+        loop = asyncio.get_running_loop()
+        task = asyncio.current_task()
         assert task is not None
         earlier_cancellations = task.cancelling()
         is_running, cancelled_for_loss = True, False

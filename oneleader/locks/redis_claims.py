@@ -20,7 +20,8 @@ class RedisRecord:
     """The `Record` of the job `name`. Its tokens follow the server's clock, so they survive a loss of data."""
 
     def __init__(self, endpoint: Endpoint, prefix: str, name: str) -> None:
-        self._server, self._key = Server.share(endpoint), prefix + KEY_PREFIX + name
+        self._server = Server.share(endpoint)
+        self._key = prefix + KEY_PREFIX + name
 
     async def read(self) -> Snapshot:
         match await self._server.get().evaluate(READ, self._key):

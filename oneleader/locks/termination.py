@@ -183,7 +183,8 @@ def _unblock_after_fork() -> None:
 
 def _reset_in_child() -> None:
     global _state
-    inherited, _state = _state, _State()
+    inherited = _state
+    _state = _State()
     inherited.uninstall()
     _unblock_after_fork()
 

@@ -108,7 +108,8 @@ class Outcome(Generic[ValueT]):
             self._callbacks.remove(gate.release)
 
     async def wait_async(self, seconds: float | None = None) -> None:
-        loop, done = asyncio.get_running_loop(), asyncio.Event()
+        loop = asyncio.get_running_loop()
+        done = asyncio.Event()
 
         def wake() -> None:
             with contextlib.suppress(RuntimeError):  # the loop has closed

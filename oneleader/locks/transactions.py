@@ -77,7 +77,8 @@ def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg
     Raises:
         ClaimLostError: The claim has been superseded. The transaction was rolled back.
     """
-    base, completion = psycopg.Connection, _Completion(client, token)
+    base = psycopg.Connection
+    completion = _Completion(client, token)
     connection = _JobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
     _connections.add(connection)
     try:
@@ -105,7 +106,8 @@ def complete_in_transaction(client: ClaimClient, token: int) -> Iterator[psycopg
 @contextlib.asynccontextmanager
 async def complete_in_async_transaction(client: ClaimClient, token: int) -> AsyncIterator[psycopg.AsyncConnection[Any]]:
     """Do the same as `complete_in_transaction`, for asyncio."""
-    base, completion = psycopg.AsyncConnection, _Completion(client, token)
+    base = psycopg.AsyncConnection
+    completion = _Completion(client, token)
     connection = await _AsyncJobConnection.connect(completion.conninfo, autocommit=True, prepare_threshold=None)
     _connections.add(connection)
     try:

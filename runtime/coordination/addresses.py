@@ -116,7 +116,9 @@ class ClientSettings:
 
     def user(self, otherwise: str | None = None) -> Callable[[], tuple[str, str]] | None:
         """Return a function that gives the user name (by default `otherwise`) and the current password, if any."""
-        name, file, password = self.options.get("user", otherwise), self.options.get("password-file"), self.password
+        name = self.options.get("user", otherwise)
+        file = self.options.get("password-file")
+        password = self.password
         if "user" not in self.options and file is None and password is None:
             return None
         if name is not None and password is not None:

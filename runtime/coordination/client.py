@@ -101,7 +101,8 @@ class Calls:
 
 async def _repeat_watch(watch: Callable[[Callable[[], None]], Awaitable[None]], notify: Callable[[], None]) -> None:
     """Restart `watch` whenever it ends, with backoff if it failed or ended immediately."""
-    loop, backoff = asyncio.get_running_loop(), Backoff()
+    loop = asyncio.get_running_loop()
+    backoff = Backoff()
     while True:
         start = loop.time()
         try:

@@ -284,7 +284,8 @@ class ConsulLock:
 
     async def _watch(self, notify: Callable[[], None]) -> None:
         """Follow the key with blocking queries. Consul adds up to a sixteenth to the requested wait."""
-        index, backoff = 0, Backoff()
+        index = 0
+        backoff = Backoff()
         previous_keys: list[_Key] | None = None
         while True:
             start = time.monotonic()

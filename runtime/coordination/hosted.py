@@ -124,7 +124,8 @@ class HostedLock:
                     self._calls.why = "; ".join(f"{node} {status}" for node, status in statuses.items())
                 if failures >= len(self._nodes):
                     await asyncio.sleep(pause)
-                    failures, pause = 0, min(2 * pause, LONGEST_PAUSE)
+                    failures = 0
+                    pause = min(2 * pause, LONGEST_PAUSE)
         finally:
             for task in pending:
                 task.cancel()

@@ -128,7 +128,8 @@ class Host:
         if not await self._wait_for_quorum(table, arrived_at):
             return Answer(is_host=False)
         self.requests += 1
-        ttl, now = min(request.time_to_live, self._longest), self._loop.time()
+        ttl = min(request.time_to_live, self._longest)
+        now = self._loop.time()
         match request.what:
             case "acquire":
                 held = table.acquire(request.lock, request.client, ttl, now)

@@ -41,7 +41,8 @@ async def find_login_state(conninfo: str) -> str | None:
 
 
 async def _wait_until_ready(descriptor: int, *, is_reading: bool) -> None:
-    loop, ready = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    ready = asyncio.Event()
     (loop.add_reader if is_reading else loop.add_writer)(descriptor, ready.set)
     try:
         await ready.wait()

@@ -101,7 +101,8 @@ def translate_url(text: str) -> str:
         return _translate_keywords(text)
     if (match := _SCHEME.match(text)) is None:
         return text
-    scheme, rest = match[1].lower(), text[match.end() :]
+    scheme = match[1].lower()
+    rest = text[match.end() :]
     for pattern, reason in UNSUPPORTED_SCHEMES.items():
         if re.fullmatch(pattern, scheme):
             raise ValueError(reason)

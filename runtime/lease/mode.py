@@ -134,7 +134,8 @@ class ExclusiveMode:
 
     def describe(self, peers: Iterable[Name]) -> Exclusivity:
         """Return the state of the guarantee in a cluster whose other members are `peers`."""
-        reason, terms = self._explain_gap(peers), self._terms
+        reason = self._explain_gap(peers)
+        terms = self._terms
         return Exclusivity(self.enabled, reason is None, reason, terms.cleanup, terms.drift, round(terms.promise, 6))
 
     def _explain_gap(self, peers: Iterable[Name]) -> str | None:

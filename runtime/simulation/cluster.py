@@ -129,7 +129,8 @@ class Cluster:
             if isinstance(problem, Impossible):
                 raise ImpossibleStepError(name, problem)
 
-        seen, process = self.seen, _scale_timers(member.process, member.timer_factor)
+        seen = self.seen
+        process = _scale_timers(member.process, member.timer_factor)
         lease = None
         if self.lease is not None and process.confirmation is not None:
             seconds = process.timers[process.confirmation.within].shortest

@@ -38,7 +38,8 @@ class Operator:
 
         Do nothing if there is no spare process, or if the remaining members would not be a majority.
         """
-        members, everyone = self._members(), self.cluster.members
+        members = self._members()
+        everyone = self.cluster.members
         available = [
             other for other in everyone if other.kind == name.kind and other != name and not everyone[other].is_gone
         ]

@@ -227,7 +227,8 @@ def shrink_schedule(schedule: Schedule, fails: Callable[[Schedule], bool]) -> Sc
         for start in range(0, len(schedule), size):
             rest = schedule[:start] + schedule[start + size :]
             if fails(rest):
-                schedule, pieces = rest, max(pieces - 1, 2)
+                schedule = rest
+                pieces = max(pieces - 1, 2)
                 break
         else:
             if size == 1:

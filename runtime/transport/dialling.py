@@ -98,7 +98,9 @@ class Dialler:
         A connection resets the backoff unless it is lost again quickly. Otherwise two nodes with the same name would
         displace each other endlessly.
         """
-        loop, limits, stats = asyncio.get_running_loop(), self._meeting.limits, self._meeting.stats
+        loop = asyncio.get_running_loop()
+        limits = self._meeting.limits
+        stats = self._meeting.stats
         connected_before = False
         failures = short_lived = 0
         while True:
@@ -112,10 +114,8 @@ class Dialler:
                 connected_before = True
                 connected_at = loop.time()
                 await connection.gone.wait()
-                failures, short_lived = (
-                    0,
-                    0 if loop.time() - connected_at >= limits.settled_seconds else short_lived + 1,
-                )
+                failures = 0
+                short_lived = 0 if loop.time() - connected_at >= limits.settled_seconds else short_lived + 1
                 self._link.wanted.clear()
             pause = delay(failures + short_lived, limits.shortest_delay, limits.longest_delay, self._random)
             with suppress(TimeoutError):

@@ -229,7 +229,9 @@ def _pair(name: Name) -> tuple[str, int]:
 
 
 def _handle_hello(handshake: Handshake, hello: _Hello) -> Turn:
-    terms, sender, to = handshake.terms, Name(*hello.me), Name(*hello.you)
+    terms = handshake.terms
+    sender = Name(*hello.me)
+    to = Name(*hello.you)
     claimed = next((peer for peer in terms.peers if peer == sender), None)  # The peer may have a host name.
     # Both sides log the detail of a refusal, so it names the nodes instead of saying "this node".
     other = str(claimed or handshake.dialled or "the connecting node")

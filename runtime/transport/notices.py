@@ -30,7 +30,8 @@ class Notices:
 
     def log(self, level: int, event: str, key: tuple[Hashable, ...] = (), **fields: object) -> None:
         """Log an event unless it is rate-limited. Field names must not clash with those of `logging.LogRecord`."""
-        full_key, now = (event, *key), self._clock()
+        full_key = (event, *key)
+        now = self._clock()
         if full_key in self._logged_at and now - self._logged_at[full_key] < self._every:
             self._suppressed[full_key] = self._suppressed.get(full_key, 0) + 1
             return

@@ -320,7 +320,8 @@ class TcpTransport:
     def _start_handshake(self, dialled: Name | None, certificate: Mapping[str, Any] | None) -> Handshake:
         strangers = self.cluster.strangers()
         birth = None if self._registry is None else self._registry.birth
-        terms, names = replace(self._terms, peers=self._terms.peers | strangers, birth=birth), None
+        terms = replace(self._terms, peers=self._terms.peers | strangers, birth=birth)
+        names = None
         if self.own is not None:
             names = find_certified_nodes(
                 certificate, certificate_names(strangers, self.cluster.name) | self._certificate_names

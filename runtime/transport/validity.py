@@ -71,7 +71,8 @@ def _split_der(data: bytes) -> list[tuple[int, bytes]]:
         tag, length, offset = data[offset], data[offset + 1], offset + 2
         if length & 0x80:
             size = length & 0x7F
-            length, offset = int.from_bytes(data[offset : offset + size], "big"), offset + size
+            length = int.from_bytes(data[offset : offset + size], "big")
+            offset = offset + size
         elements.append((tag, data[offset : offset + length]))
         offset += length
     return elements

@@ -32,7 +32,8 @@ def emit_definitions(e: EmitContext) -> str:
 
 def expand(e: EmitContext) -> str:
     """Return the C function `model_expand` and everything that it calls."""
-    layout, kinds = e.layout, len(e.model.sizes)
+    layout = e.layout
+    kinds = len(e.model.sizes)
     processes = [(index, number) for index, size in enumerate(e.model.sizes) for number in range(size)]
     looks_at_steps = any(item.in_step and item.declared is not None for item in e.properties)
     files = ("follow", "check_properties", "cycles", "subsuming_paths", "expand")
@@ -81,7 +82,8 @@ def _emit_lookup(name: str, values: list[int]) -> str:
 
     Evenly spaced values become arithmetic that the compiler can fold.
     """
-    first, step = values[0], values[1] - values[0] if len(values) > 1 else 0
+    first = values[0]
+    step = values[1] - values[0] if len(values) > 1 else 0
     if values == [first + step * number for number in range(len(values))]:
         return f"#define {name}(p) ({first} + {step} * (int)(p))"
     return f"static const int all_{name}[] = {{{', '.join(map(str, values))}}};\n#define {name}(p) all_{name}[p]"

@@ -363,7 +363,8 @@ def state_template(setting: Setting, speller: Grounder, claims: tuple[Claim, ...
 def claim_template(setting: Setting, speller: Grounder, claims: tuple[StepClaim, ...]) -> Template:
     """Build the template that defines which step claims hold for a step (`holds/NAME@b`)."""
     builder = _TemplateBuilder(speller, "claim")
-    before, after = base_view(setting), _after_view(setting)
+    before = base_view(setting)
+    after = _after_view(setting)
     assertions = []
     for claim in claims:
         same = encode_unchanged(setting, claim.reads, before, after)

@@ -124,7 +124,8 @@ class ClauseDatabase:
     def _implies(self, clause: Clause, used: list[WatchedClause] | None) -> bool:
         """Return whether `clause` follows by reverse unit propagation."""
         known = len(self.trail)
-        follows, conflict = self.conflict is not None, self.conflict
+        follows = self.conflict is not None
+        conflict = self.conflict
         for literal in () if follows else clause:
             if literal in self.why:  # Assuming that it is false is already a conflict.
                 follows, conflict = True, self.why[literal]

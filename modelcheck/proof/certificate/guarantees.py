@@ -23,7 +23,8 @@ from oneleader.spec.protocol import Protocol
 
 def check_guarantees(folder: Path, manifest: Manifest, spec: Protocol, solving: Cvc5Options) -> list[SizeCheckResult]:
     """Verify each guarantee that the manifest claims for `spec`, and that it lists no files of others."""
-    results, rebuilt = [], dict[str, str]()
+    results = []
+    rebuilt = dict[str, str]()
     for claimed in manifest.guarantees:
         directory = f"{GUARANTEES}{claimed.name.value}"
         try:

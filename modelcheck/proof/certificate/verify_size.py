@@ -86,7 +86,9 @@ def check_size(
         MissingSolverError: A solver is not installed.
         OSError: The solver's proofs cannot be written.
     """
-    name, setting, invariant = f"{group.under}{size.size}", group.setting(whole, size.size), group.told.invariant
+    name = f"{group.under}{size.size}"
+    setting = group.setting(whole, size.size)
+    invariant = group.told.invariant
     listed = [path.removeprefix(f"{name}/") for path in manifest.files if path.startswith(f"{name}/")]
     is_strict = is_this_build(manifest.made_by)
     began = time.monotonic()
@@ -200,7 +202,8 @@ def _compare_obligations(
     ]:
         yield f"{name}: the manifest lists different obligations than the spec has"
     for path in sorted(stored_paths & set(expected_texts)):
-        stored, expected = read_or_empty(folder / name / path), expected_texts[path]
+        stored = read_or_empty(folder / name / path)
+        expected = expected_texts[path]
         if ignore_comments:
             stored, expected = COMMENT.sub("", stored), COMMENT.sub("", expected)
         if stored != expected:
@@ -245,7 +248,8 @@ def check_scripts(name: str, scripts: Sequence[ObligationFile], solving: Cvc5Opt
 def _solve(obligations: Sequence[ObligationFile], solving: Cvc5Options) -> list[Answers]:
     """Give the obligations to cvc5."""
     ask = _solve_without_proofs if solving.proofs is None else cvc5_proofs
-    about, texts = (cvc5_version(), solving.proofs is None), [obligation.text for obligation in obligations]
+    about = (cvc5_version(), solving.proofs is None)
+    texts = [obligation.text for obligation in obligations]
     with process_pool(solving.processes) as pool:
         return list(
             map_cached(about, texts, lambda remaining: pool.map(ask, remaining, repeat(solving.seconds)), _is_decided)

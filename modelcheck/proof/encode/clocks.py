@@ -56,7 +56,8 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[logic.Term, 
     Raises UnprovableError for a message delay with any number of processes.
     """
     guards: list[logic.Term] = []
-    changes, setting = Changes(), before.setting
+    changes = Changes()
+    setting = before.setting
     for pause in clocks.pauses:
         if pause.lasted is not None:
             guards.append(setting.every(pause.kind, lambda p, c=pause: _may_stay_paused(before, c, p)))  # type: ignore[misc]

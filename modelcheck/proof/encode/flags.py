@@ -59,7 +59,8 @@ def encode_flag_changes(before: IntermediateState, kind: str, me: logic.Term, wa
 
 def _set_flag(before: IntermediateState, symbol: str, me: logic.Term, value: bool) -> Changes:
     def new_value(arguments: tuple[logic.Term, ...]) -> logic.Term:
-        old_value, is_me = before.view(symbol, arguments), logic.equal(arguments[0], me)
+        old_value = before.view(symbol, arguments)
+        is_me = logic.equal(arguments[0], me)
         return logic.disjunction((old_value, is_me)) if value else logic.conjunction((old_value, logic.negation(is_me)))
 
     return {symbol: new_value}

@@ -163,7 +163,8 @@ def _execute_if(statement: ir.If, run: HandlerState) -> HandlerState:
         ends.append((holds, replace(before, path=logic.conjunction((remaining, holds)))))
         remaining = logic.conjunction((remaining, logic.negation(holds)))
     joined = before
-    sent, fails = list(before.sent), [before.fails]
+    sent = list(before.sent)
+    fails = [before.fails]
     after = [
         (holds, execute(arm.body, entry_state)) for arm, (holds, entry_state) in zip(statement.arms, ends, strict=True)
     ]

@@ -44,7 +44,8 @@ def build_outcome(run: HandlerState, began: IntermediateState, handler: Handler 
 
 def encode_local_changes(run: HandlerState, before: View) -> Changes:
     """Return the changes to the variables and timers of the process that ran."""
-    setting, changes = run.setting, Changes()
+    setting = run.setting
+    changes = Changes()
     initial = begin_handler(setting, before, run.kind, run.me)
     for declared in setting.kinds[run.kind].variables:
         value, old = run.values[declared.name], initial.values[declared.name]
@@ -72,7 +73,8 @@ def encode_local_changes(run: HandlerState, before: View) -> Changes:
 
 def encode_network_changes(run: HandlerState, before: View) -> Changes:
     """Return the changes that add the sent messages to the network, at the positions after those in use."""
-    setting, changes = run.setting, Changes()
+    setting = run.setting
+    changes = Changes()
     by_message: dict[str, list[tuple[SendEffect, Callable[[Term], Term]]]] = {}
     ends: dict[tuple[str, str], Callable[[Term], Term]] = {}
     for sending in run.sent:

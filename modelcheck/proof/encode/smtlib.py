@@ -273,7 +273,8 @@ def _declare_rings(setting: Setting) -> Iterator[str]:
     for kind in setting.protocol.kinds:
         if not kind.ordered or setting.size[kind.name] is not None:
             continue
-        sort, order = process_sort(kind.name), f"order/{kind.name}"
+        sort = process_sort(kind.name)
+        order = f"order/{kind.name}"
         yield f"\n; the ring of {kind.name}: a total order; after the last comes the first"
         yield f"(declare-fun {order} ({sort} {sort}) Bool)"
         yield from _axiomatize_total_order(sort, order)
@@ -292,7 +293,8 @@ def _declare_rings(setting: Setting) -> Iterator[str]:
 def _declare_ballots(setting: Setting, kinds: tuple[str, ...]) -> Iterator[str]:
     printer = Printer(setting)
     for kind in kinds:
-        sort, size = process_sort(kind), setting.size[kind]
+        sort = process_sort(kind)
+        size = setting.size[kind]
         if size is not None:
             yield f"\n; the owner of a ballot: the {kind} whose index is the ballot modulo the number of {kind}s"
             places = "".join(
@@ -347,7 +349,8 @@ def _declare_payload_sorts(setting: Setting) -> Iterator[str]:
     """Declare the optional processes and process sets that messages carry, for types of any size."""
     types = {of for message in setting.protocol.messages for _, of in message.parameters}
     for kind in (kind for kind, size in setting.size.items() if size is None):
-        sort, process = set_sort(kind), process_sort(kind)
+        sort = set_sort(kind)
+        process = process_sort(kind)
         if OptionType(ProcessType(kind)) in types:
             yield f"\n; the placeholder {kind} of a message argument that is `none`"
             yield f"(declare-fun none/{kind} () {process})"

@@ -91,7 +91,8 @@ def _dispatch_event(
     before: IntermediateState, event: _Event, handlers: Iterable[tuple[Handler, Known]], remark: str = ""
 ) -> Iterator[Unit]:
     """Yield a unit for each handler, and one for no match. The first handler whose guard holds runs."""
-    entry_state, enabled = before.after(event.at_once), event.enabled
+    entry_state = before.after(event.at_once)
+    enabled = event.enabled
     for handler, bindings in handlers:
         run = replace(
             begin_handler(before.setting, entry_state.view, event.kind, actor_term(event.kind)), locals=bindings
@@ -138,7 +139,8 @@ def _describe_handler(before: IntermediateState, handler: Handler) -> str:
 
 def _encode_arrivals(before: IntermediateState, message: Message, steps: list[MessageStep]) -> Iterator[Unit]:
     """Yield the units that deliver a message, which may also stay in flight."""
-    setting, me = before.setting, actor_term(message.receiver)
+    setting = before.setting
+    me = actor_term(message.receiver)
     parts = {name: len(setting.columns(of)) for name, of in message.parameters}
     names = (
         f"{name}.{i + 1}" if column_count > 1 else name
@@ -172,7 +174,8 @@ def _encode_loss(before: IntermediateState, message: Message, step: MessageStep)
     receiver = apply("receiver", process_sort(message.receiver))
     in_flight = make_in_flight_message(setting, message, receiver, tuple(str(i + 1) for i in range(count)))
     constants = (in_flight.sender, receiver, *in_flight.position, *in_flight.columns)
-    name, lost = f"{message.name} is lost", Outcome(None, in_flight.encode_removal(before))
+    name = f"{message.name} is lost"
+    lost = Outcome(None, in_flight.encode_removal(before))
     return make_unit(
         before, name, StepKind(step.name), message.receiver, constants, (in_flight.is_in_flight(before.view),), lost
     )
@@ -180,7 +183,8 @@ def _encode_loss(before: IntermediateState, message: Message, step: MessageStep)
 
 def _encode_timeouts(before: IntermediateState, kind: ProcessKind, timer: str) -> Iterator[Unit]:
     """Yield the units in which an armed timer fires and is disarmed."""
-    me, symbol = actor_term(kind.name), f"{kind.name}/armed/{timer}"
+    me = actor_term(kind.name)
+    symbol = f"{kind.name}/armed/{timer}"
     event = _Event(
         StepKind.TIMEOUT,
         kind.name,
@@ -203,7 +207,9 @@ def _encode_timeouts(before: IntermediateState, kind: ProcessKind, timer: str) -
 def _encode_request(before: IntermediateState, kind: ProcessKind, handler: Handler) -> Unit:
     """Encode an action, or an input with arbitrary arguments."""
     me = actor_term(kind.name)
-    constants, enabled, bindings = [me], [is_able(before, kind.name, me)], dict[int, Symbolic]()
+    constants = [me]
+    enabled = [is_able(before, kind.name, me)]
+    bindings = dict[int, Symbolic]()
     for parameter in handler.event.parameters if isinstance(handler.event, OnInput) else ():
         parts, value, is_canonical = _encode_input_argument(before.setting, f"with/{parameter.name}", parameter.type)
         constants += parts

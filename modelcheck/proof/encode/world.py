@@ -77,7 +77,8 @@ def _encode_process_step(
 
 def encode_state_loss(before: IntermediateState, kind: ProcessKind, me: logic.Term, what: StateLoss) -> Changes:
     """Return the changes that reset the variables that a process loses, and disarm its timers."""
-    changes, setting = Changes(), before.setting
+    changes = Changes()
+    setting = before.setting
     if what is StateLoss.NOTHING:
         return changes
     for declared in kind.variables:
@@ -110,10 +111,12 @@ def _encode_partition(before: IntermediateState, step: NetworkStep, fault: Fault
     """
     setting, kinds = before.setting, before.setting.protocol.kinds
     has_budget, budget_changes = _encode_fault_budget(before, fault)
-    functions, changes = [], Changes()
+    functions = []
+    changes = Changes()
     some_cut_off, some_connected, some_moved, some_stayed = [], [], [], []
     for kind in kinds:
-        symbol, cut_off = f"chosen/{cut_symbol(kind.name)}", cut_symbol(kind.name)
+        symbol = f"chosen/{cut_symbol(kind.name)}"
+        cut_off = cut_symbol(kind.name)
         functions.append((symbol, (process_sort(kind.name),), logic.BOOL))
 
         def chosen(p: logic.Term, symbol: str = symbol) -> logic.Term:

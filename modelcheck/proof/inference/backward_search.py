@@ -86,12 +86,16 @@ class BackwardSearch:
     """The number of clauses added as hypotheses so far."""
 
     def make_checkpoint(self) -> Checkpoint:
-        used, counts = {aim: dict(places) for aim, places in self.used.items()}, (self.states, self.numbered)
+        used = {aim: dict(places) for aim, places in self.used.items()}
+        counts = (self.states, self.numbered)
         return Checkpoint(list(self.exempt), dict(self.tried), used, set(self.shown), *counts, self.source.save())
 
     def restore_checkpoint(self, before: Checkpoint) -> None:
         """Restore a checkpoint. The search must already have the same number of worlds."""
-        self.exempt, self.tried, self.used, self.shown = list(before.exempt), before.tried, before.used, before.shown
+        self.exempt = list(before.exempt)
+        self.tried = before.tried
+        self.used = before.used
+        self.shown = before.shown
         self.states, self.numbered = before.states, before.numbered
         self.source.restore(before.learned)
 

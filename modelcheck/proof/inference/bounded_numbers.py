@@ -25,7 +25,9 @@ class OrderEncodingBuilder(CnfBuilder):
 
     def __init__(self, setting: Setting, numbers: Sequence[int], ranges: Mapping[str, Sequence[int]]) -> None:
         super().__init__(setting)
-        self.numbers, self._ranges, self.solver = numbers, ranges, CircuitSolver()
+        self.numbers = numbers
+        self._ranges = ranges
+        self.solver = CircuitSolver()
         self._within: dict[Term, list[int]] = {}
         self._compared: dict[tuple[Term, Term, int], int] = {}
 

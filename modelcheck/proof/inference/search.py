@@ -86,7 +86,8 @@ class InvariantSearch:
         goals = [*self._state_goals, *(item.name for item in list_step_goals(first)), FAILURE]
         numbered = {item: at - len(tried) for at, item in enumerate(tried)}
         self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), until, notify)
-        self._cache_key, self._shared = digest_key((name, settings, singletons, tried)), (*source.templates, *tried)
+        self._cache_key = digest_key((name, settings, singletons, tried))
+        self._shared = (*source.templates, *tried)
         self._stages: list[_Stage] = []
 
     def find_invariant(self) -> Invariant | None:
@@ -103,7 +104,8 @@ class InvariantSearch:
         backward = self._backward
         for stage in self._stages[len(backward.worlds) :]:
             self._add_world(stage)
-        unproved, helpful = [], [part for part in backward.tried if part in backward.shown]
+        unproved = []
+        helpful = [part for part in backward.tried if part in backward.shown]
         backward.goals += helpful
         while (goal := backward.prove_goals(lambda: None)) is not None:
             backward.goals.remove(goal)
@@ -128,7 +130,8 @@ class InvariantSearch:
         return compute_cached((self._cache_key, sizes), run_remaining_stages, among=self._shared)
 
     def _add_world(self, stage: _Stage) -> None:
-        setting, source = abstract_quorums(self._settings[stage.size], self._singletons), self._backward.source
+        setting = abstract_quorums(self._settings[stage.size], self._singletons)
+        source = self._backward.source
         self._backward.add(WorldQueries(SmallWorld(setting, source.list_numbers(stage.size)), source), stage.exempt)
 
     def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint]) -> bool:

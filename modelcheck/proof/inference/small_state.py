@@ -130,7 +130,8 @@ class State:
         body: ir.Expression,
         known: Bindings,
     ) -> int:
-        sign, all_of = 1 if quantifier is ir.Quantifier.EXISTS else -1, self.world.clauses.all_of
+        sign = 1 if quantifier is ir.Quantifier.EXISTS else -1
+        all_of = self.world.clauses.all_of
         names = [item.identity for item in bound]
         # Merge facts that differ only in fields the body ignores, such as the receiver.
         relevant = [at for at, item in enumerate(names) if item in self._shape_of(body)[1]]

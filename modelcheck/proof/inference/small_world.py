@@ -153,7 +153,8 @@ class SmallWorld:
         return precedes
 
     def _encode_unit(self, unit: Unit) -> Step:
-        enabled, event = [unit.enabled], unit.handler.event if unit.handler is not None else None
+        enabled = [unit.enabled]
+        event = unit.handler.event if unit.handler is not None else None
         if isinstance(event, OnMessage):  # By symmetry, deliver the payload in the first slot.
             first = self.slots[f"sent/{event.message}"][0]
             payload = sorted(unit.constants[2 : 2 + len(first)], key=lambda term: term.sort != logic.POSITION)
@@ -192,7 +193,8 @@ class SmallWorld:
     def _encode_step(
         self, name: str, after: View, enabled: logic.Term, fails: logic.Term, changes: frozenset[str] | None
     ) -> Step:
-        taken, failure = self.clauses.fresh(), self.literal(fails)
+        taken = self.clauses.fresh()
+        failure = self.literal(fails)
         self.clauses.add(-taken, self.literal(enabled))
         for symbol in self.setting.symbols.values():
             slots = self.slots.get(symbol.name, [()])

@@ -148,8 +148,10 @@ class LeaseTiming(Model):
     def count(self, state: State, g: Value, end: Value) -> Step:
         """Count a grant until the time `end`, which leaves room for the drift and for the block to stop."""
         fixed = self.fixed
-        n, s = fixed.grantor(g), self._grantee(g)
-        start, duration = fixed.sent_at(fixed.answers(g)), fixed.duration(g)
+        n = fixed.grantor(g)
+        s = self._grantee(g)
+        start = fixed.sent_at(fixed.answers(g))
+        duration = fixed.duration(g)
         if self.flaw == "lease counted from the acknowledgement":
             start = self._now(state, s)
         if self.flaw == "leader uses its own timers":
@@ -183,7 +185,9 @@ class LeaseTiming(Model):
     def grant(self, state: State, g: Value) -> Step:
         """Make a promise. The leader obtains its own grant by this rule too."""
         fixed = self.fixed
-        n, s, duration = fixed.grantor(g), self._grantee(g), fixed.duration(g)
+        n = fixed.grantor(g)
+        s = self._grantee(g)
+        duration = fixed.duration(g)
         is_free = any_of(
             state.clock(n) >= state.until(n),
             all_of(same(state.holder(n), s), negate(state.forgot(n))),
@@ -264,7 +268,8 @@ class LeaseTiming(Model):
         return {"an acting session holds the promises of its quorum": self.every([SESSION, NODE], holds_promise)}
 
     def invariant(self, state: State) -> Mapping[str, Value]:
-        fixed, ratio = self.fixed, self.fixed.ratio()
+        fixed = self.fixed
+        ratio = self.fixed.ratio()
 
         def is_consistent(s: Value) -> Value:
             is_live = self._is_live(state, s)
@@ -277,7 +282,9 @@ class LeaseTiming(Model):
             return implies(state.asked(a), state.used(s), fixed.sent_at(a) <= self._now(state, s))
 
         def is_covered(g: Value) -> Value:
-            n, s, a = fixed.grantor(g), self._grantee(g), fixed.answers(g)
+            n = fixed.grantor(g)
+            s = self._grantee(g)
+            a = fixed.answers(g)
             left = fixed.duration(g) - ratio * (self._now(state, s) - fixed.sent_at(a))
             is_promised = all_of(
                 same(state.holder(n), s), same(state.rank(n), fixed.token(s)), state.until(n) - state.clock(n) >= left

@@ -150,9 +150,11 @@ def build_model_obligations(model: Model) -> Iterator[ObligationFile]:
         declarations = (_declare(name, (sort,) if isinstance(sort, str) else sort) for name, sort in names.items())
         lines = [f"; the step {step}", *declarations, f"(assert {render(guard)})", *definitions]
         if goals := {name: clause for name, clause in model.invariant(after).items() if clause != invariant[name]}:
-            title, hints = f"{step} preserves the invariant", partial(model.hints, before, step, arguments)
+            title = f"{step} preserves the invariant"
+            hints = partial(model.hints, before, step, arguments)
             yield _write_script(model, f"step-{step}", title, assumed, lines, goals, hints)
-    title, hints = "the invariant implies the claims", partial(model.hints, before, "", ())
+    title = "the invariant implies the claims"
+    hints = partial(model.hints, before, "", ())
     yield _write_script(model, "claims", title, assumed, [], model.claims(before), hints)
 
 

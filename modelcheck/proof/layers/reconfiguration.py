@@ -148,7 +148,8 @@ class Reconfiguration(Model):
             yield INTERSECTION, some[1], some[-1]
 
     def initial(self) -> State:
-        genesis, quorum = self.fixed.genesis(), self.fixed.any_quorum()
+        genesis = self.fixed.genesis()
+        quorum = self.fixed.any_quorum()
         first = self.fixed.base(genesis)
         return self.make_state(
             **dict.fromkeys(("held_from", "holder", "crossing", "retirer"), genesis),
@@ -182,7 +183,8 @@ class Reconfiguration(Model):
 
     def win(self, state: State, s: Value, q: Value) -> Step:
         fixed = self.fixed
-        base, source = fixed.base(s), fixed.source(s)
+        base = fixed.base(s)
+        source = fixed.source(s)
 
         def find_crossing(_: Value, t: Value) -> Value:
             return choose(fixed.token(source) <= fixed.token(t), s, state.crossing(source, t))
@@ -213,7 +215,8 @@ class Reconfiguration(Model):
 
     def change(self, state: State, s: Value, new: Value, witnesses: Value, guards: Value) -> Step:
         """Change the members of a session to those of `new`."""
-        fixed, old = self.fixed, state.current(s)
+        fixed = self.fixed
+        old = state.current(s)
         is_acknowledged = self._is_quorum(witnesses, old, lambda n: state.acknowledged(n, s, old))
         guard = all_of(
             state.won(s),
@@ -328,7 +331,8 @@ class Reconfiguration(Model):
             )
 
         def is_blocked(c: Value) -> Value:
-            s, heir = state.retirer(c), state.heir(c)
+            s = state.retirer(c)
+            heir = state.heir(c)
             return implies(
                 state.retired(c),
                 state.won(s),

@@ -143,7 +143,8 @@ class Rejoin(Model):
 
     def report(self, state: State, n: Value, asker: Value) -> Step:
         """Answer the current round of the asker's current incarnation. The asker ignores any other answer."""
-        phase, incarnation = state.phase(asker), state.incarnation(asker)
+        phase = state.phase(asker)
+        incarnation = state.incarnation(asker)
         may_answer = any_of(same(phase, ROUND_1), _is_member(state, n), self.flaw == "rejoining nodes answer round 2")
         after = state.at(n, asker, known=incarnation).at(n, asker, incarnation, phase, state.term(n), reports=True)
         return all_of(negate(same(n, asker)), negate(_is_member(state, asker)), may_answer), after

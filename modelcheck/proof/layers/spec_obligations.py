@@ -49,7 +49,9 @@ def require_token_order(step: SpecStep) -> Obligations:
     The runtime grants only for an acknowledged message, and to the node itself while it leads. This is therefore the
     condition on `rank` in the lease model.
     """
-    before, after, acknowledgement = step.before, step.after, _name_acknowledgement(step)
+    before = step.before
+    after = step.after
+    acknowledgement = _name_acknowledgement(step)
     yield "the token never decreases, even across a restart", logic.at_most(before.token, after.token)
     for message in list_answered(step.protocol, acknowledgement):
 
@@ -123,10 +125,13 @@ def is_stamped_consistently(state: NodeState, roles: MembershipRoles) -> logic.T
 
 def require_membership(step: SpecStep, election: ElectionRoles, roles: MembershipRoles) -> Obligations:
     """Require that the step handles configurations as the reconfiguration model does."""
-    before, after, acknowledgement = step.before, step.after, _name_acknowledgement(step)
+    before = step.before
+    after = step.after
+    acknowledgement = _name_acknowledgement(step)
     old, new = ((state.number(roles.config_term), state.number(roles.version)) for state in (before, after))
     old_members, new_members = before.nodes(roles.members), after.nodes(roles.members)
-    keeps_term, keeps_members = logic.equal(before.token, after.token), step.is_same_set(old_members, new_members)
+    keeps_term = logic.equal(before.token, after.token)
+    keeps_members = step.is_same_set(old_members, new_members)
     is_unchanged = _all(logic.equal(old[0], new[0]), logic.equal(old[1], new[1]), keeps_members)
     stays_leader = _all(before.is_leader, after.is_leader, keeps_term)
     is_candidate = after.has_role(election.is_candidate)

@@ -25,7 +25,9 @@ class NodeState:
     """The variables of the acting node in one state. `has_role` is false if they are about to be lost in a restart."""
 
     def __init__(self, setting: Setting, view: View, kind: str, *, has_role: bool = True) -> None:
-        self.setting, self.kind, self.me = setting, kind, actor_term(kind)
+        self.setting = setting
+        self.kind = kind
+        self.me = actor_term(kind)
         self._view, self._has_role = view, has_role
         is_leader, self.token = encode_leadership(setting, view, self.me)
         self.is_leader = is_leader if has_role else FALSE
@@ -41,7 +43,8 @@ class NodeState:
         return encode_condition(test, Scope(self.setting, self._view, self.me, {})) if self._has_role else FALSE
 
     def is_quorum(self, nodes: Contains) -> Term:
-        members, own = Members(self.kind, nodes), find_local_quorum(self.setting.protocol)
+        members = Members(self.kind, nodes)
+        own = find_local_quorum(self.setting.protocol)
         if own is None:
             return encode_is_quorum(self.setting, members)
         return encode_condition(

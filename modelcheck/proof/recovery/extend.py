@@ -67,7 +67,8 @@ def is_election_promising(protocol: Protocol) -> bool:
     """Return whether an election goal could be proved if the spec's safety properties were. This is only a guess."""
     if find_unsupported(protocol, protocol.network):
         return False
-    setting, names = make_untimed_setting(protocol, LEMMA_SIZE), [claim.name for claim in protocol.properties]
+    setting = make_untimed_setting(protocol, LEMMA_SIZE)
+    names = [claim.name for claim in protocol.properties]
     with suppress(UnprovableError):
         quantified = replace(setting, quantified=True)
         lemmas = [lemma for lemma in parse_candidates(setting, about_tokens=True) if lemma.name == TOKEN_LEMMA]

@@ -128,7 +128,8 @@ def _drop_implied(
     def to_goal(claim: Claim) -> Goal:
         return Goal(claim.name, claim.text, claim.holds(base_view(setting)))
 
-    hypotheses, remaining = [to_goal(claim) for claim in known], []
+    hypotheses = [to_goal(claim) for claim in known]
+    remaining = []
     texts: dict[object, str] = {}
     for batch in [[lemma] for lemma in lemmas] if keeps_earlier else [list(lemmas)]:
         obligation = Obligation("implied", "the lemma is implied", tuple(hypotheses), None, tuple(map(to_goal, batch)))

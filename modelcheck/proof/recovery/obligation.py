@@ -62,7 +62,9 @@ def list_sides(setting: Setting, goal: str) -> list[Side]:
     Raises:
         UnprovableError: Recovery proofs do not support the spec or the goal.
     """
-    claim, kind, size = find_claim(setting, goal), setting.protocol.kinds[0], setting.sizes[0]
+    claim = find_claim(setting, goal)
+    kind = setting.protocol.kinds[0]
+    size = setting.sizes[0]
     if size is None:
         if any(definition.span != NOWHERE for _, definition in quorum_definitions(setting.model)):
             raise UnprovableError("a quorum other than the built-in majority, for any number of nodes")
@@ -163,7 +165,8 @@ class RecoveryObligation:
 
     def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[logic.Term]:
         """Yield what is known about the state in which a schedule starts."""
-        before, last_leader = base_view(setting), logic.apply("last-leader", self.rounds.sort)
+        before = base_view(setting)
+        last_leader = logic.apply("last-leader", self.rounds.sort)
         for claim in invariant:
             yield from _encode_clauses(setting, claim, last_leader)
         if setting.crashes:

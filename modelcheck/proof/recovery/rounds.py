@@ -147,7 +147,8 @@ class SymbolicRounds:
 
         @cache
         def read(symbol: str, arguments: tuple[Term, ...]) -> Term:
-            owner, value = arguments[0], view(symbol, arguments)
+            owner = arguments[0]
+            value = view(symbol, arguments)
             if kind == "deliver" and symbol == MAIL + name:
                 value = conjunction((value, negation(conjunction((equal(owner, sender), acts(arguments[1]))))))
             for unit, taken in branches(owner):

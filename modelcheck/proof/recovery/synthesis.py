@@ -154,7 +154,8 @@ class ConcreteRounds:
                 yield from (Round(kind, name, "others"), Round(kind, name, "coordinator"))
 
     def run(self, processes: Processes, mail: Mail, round_: Round, coordinator: int) -> tuple[Processes, Mail]:
-        states, waiting = list(processes), dict(mail)
+        states = list(processes)
+        waiting = dict(mail)
         if round_.at == "others":
             steps = [(actor, coordinator) for actor in self.side if actor != coordinator]
         else:

@@ -30,7 +30,8 @@ def _recommend_size(comparison: Comparison) -> str:
     choices, remarks = [], []
     best: SizeResult | None = None
     for size in sorted(comparison.of_sizes, key=lambda size: size.nodes):
-        tolerated, name = size.tolerance.largest or 0, format_size(comparison.protocol, size)
+        tolerated = size.tolerance.largest or 0
+        name = format_size(comparison.protocol, size)
         if tolerated > (best.tolerance.largest or 0 if best else 0):
             choices.append(f"{name} to tolerate {format_count(tolerated, 'failure')}")
             best = size

@@ -161,7 +161,8 @@ def _count_zones(column: Column, describe: Callable[[Zone], str]) -> str:
 
 def _group_faults(zone: Zone) -> dict[str, str]:
     """Return the faults of a zone by their outcome."""
-    loss, isolation = _describe_loss(zone), _describe_isolation(zone)
+    loss = _describe_loss(zone)
+    isolation = _describe_isolation(zone)
     return {loss: "down or cut off"} if loss == isolation else {loss: "down", isolation: "cut off"}
 
 
@@ -225,7 +226,8 @@ def format_placement(placement: Placement, width: int) -> Iterator[str]:
         verdict = "It is unknown whether this placement tolerates the loss or isolation of any one zone."
     failover = ""
     if (elections := placement.elections) is not None:
-        median, tail = format_time(elections.median.value), _format_tail(elections)
+        median = format_time(elections.median.value)
+        tail = _format_tail(elections)
         failover = f" The median failover time is {median}, and the p99 is {tail}."
     yield from wrap(
         f"{verdict} Its availability is {format_availability(placement.availability)} if each zone is up "

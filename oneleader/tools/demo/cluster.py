@@ -201,7 +201,8 @@ async def run_cluster(package: Path, names: Sequence[str], members_change: bool)
     Raises:
         OSError: A port, file or process cannot be created.
     """
-    ports, size = find_free_ports(2 * len(names)), len(names)
+    ports = find_free_ports(2 * len(names))
+    size = len(names)
     members = {n: Member(n, name, ports[n - 1], ports[size + n - 1]) for n, name in enumerate(names, 1)}
     links = {
         (source, target): Link(members[target].port) for source in members for target in members if source != target

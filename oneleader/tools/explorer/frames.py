@@ -154,7 +154,8 @@ def _find_key_variables(kind: ProcessKind, token: str | None) -> tuple[str | Non
 
 def describe_process(model: Model, state: State, name: Name) -> ProcessStatus:
     """Return the display data of a process in a state."""
-    kind, process = model.kinds[name.kind], process_state(model, state, name)
+    kind = model.kinds[name.kind]
+    process = process_state(model, state, name)
     leader = model.protocol.leader
     own = leader is not None and leader.kind == name.kind
     read = leader.token if leader is not None and own else None

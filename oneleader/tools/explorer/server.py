@@ -173,7 +173,8 @@ def create_application(
 async def _stream_lines(workers: Workers, task: bytes) -> AsyncIterator[bytes]:
     """Stream a worker's output. If the client disconnects early, the worker is killed."""
     worker = await run_in_threadpool(workers.take)
-    answers, idle = worker.run_task(task), False
+    answers = worker.run_task(task)
+    idle = False
     try:
         while (line := await run_in_threadpool(next, answers, None)) is not None:
             yield line + b"\n"
@@ -257,7 +258,8 @@ def analyze_spec(settings: Settings) -> Spec:
     defaults = build_setup(Settings(name=settings.name, text=settings.text)) if protocol.checks else None
     try:
         setup = build_setup(settings)
-        within, selected_faults = format_sizes_field(setup.model), setup.options.faults or ()
+        within = format_sizes_field(setup.model)
+        selected_faults = setup.options.faults or ()
     except SpecError:
         within, selected_faults = "", ()  # the error is reported when a run is requested
     return Spec(

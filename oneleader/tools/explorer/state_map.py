@@ -117,7 +117,9 @@ def _enumerate_natively(model: Model) -> Survey:
     """
     engine = build_explorer(model, compute_reductions(model, frozenset({SYMMETRY, DEAD_MESSAGES})))
     numbers = dict.fromkeys(engine.successors(None), 0)
-    level, depths, steps = list(numbers), [0], []
+    level = list(numbers)
+    depths = [0]
+    steps = []
     while level:
         following = []
         for source in level:

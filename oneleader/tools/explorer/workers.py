@@ -81,7 +81,9 @@ class Workers:
 
     def close(self) -> None:
         with self._lock:
-            left, self._ready, self._busy = [*self._ready, *self._busy], [], set()
+            left = [*self._ready, *self._busy]
+            self._ready = []
+            self._busy = set()
         for worker in left:
             worker.kill()
 

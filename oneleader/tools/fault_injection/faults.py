@@ -121,7 +121,8 @@ def _parse_fault(text: str, reasons: Mapping[FaultKind, Reason]) -> ScheduledFau
     names = {deed.value: deed for deed in reasons}
     if match[1] not in names:
         raise InvalidScenarioError(f"{text!r}: unknown fault {match[1]!r}; expected {', '.join(names)}")
-    deed, whoms = names[match[1]], {whom.value: whom for whom in FaultTarget}
+    deed = names[match[1]]
+    whoms = {whom.value: whom for whom in FaultTarget}
     if (match[4] or "leader") not in whoms:
         raise InvalidScenarioError(f"{text!r}: unknown target {match[4]!r}; expected {', '.join(whoms)}")
     if (match[3] is None) != (deed in AT_ONCE):

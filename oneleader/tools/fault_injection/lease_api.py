@@ -224,7 +224,8 @@ def _post(store: Store, request: Request, namespace: str) -> tuple[Store, Answer
 
 
 def _put(store: Store, request: Request, key: Key) -> tuple[Store, Answer]:
-    lease, current = _decode_lease(request), store.leases.get(key)
+    lease = _decode_lease(request)
+    current = store.leases.get(key)
     _check_key(lease, key)
     _check_precondition(key, "uid", lease["metadata"], current)
     lease = record_update(current, lease, _get_manager(request), _now())
@@ -238,7 +239,8 @@ def _patch(store: Store, request: Request, key: Key) -> tuple[Store, Answer]:
     if request.kind == APPLY_PATCH:
         if not request.query.get("fieldManager"):
             raise InvalidError({"fieldManager": "is required for server-side apply"})
-        applied, force = decode_apply(request.body), request.has_flag("force")
+        applied = decode_apply(request.body)
+        force = request.has_flag("force")
         lease = complete_lease(apply(store.leases.get(key), applied, _get_manager(request), _now(), force=force))
     else:
         if "force" in request.query:
@@ -294,7 +296,8 @@ def _delete(store: Store, request: Request, key: Key) -> tuple[Store, Answer]:
         options = decode_object(request.body, request.kind, DELETE_OPTIONS) if request.body else {}
     except BadRequestError as problem:
         raise ApiError(500, "", str(problem)) from None
-    lease, dry_run = _get(store, key), "dryRun" in (options if request.body else request.query)
+    lease = _get(store, key)
+    dry_run = "dryRun" in (options if request.body else request.query)
     for name in ("uid", "resourceVersion"):
         _check_precondition(key, name, options.get("preconditions", {}), lease)
     if "finalizers" not in lease["metadata"]:
@@ -309,7 +312,8 @@ def _delete(store: Store, request: Request, key: Key) -> tuple[Store, Answer]:
 
 
 def _save(store: Store, key: Key, lease: Object) -> Store:
-    version, previous = store.version + 1, store.leases.get(key)
+    version = store.version + 1
+    previous = store.leases.get(key)
     lease = _with_metadata(lease, resourceVersion=str(version))
     event = Event(version, "ADDED" if previous is None else "MODIFIED", lease, previous)
     return replace(store, leases={**store.leases, key: lease}, version=version, events=(*store.events, event))

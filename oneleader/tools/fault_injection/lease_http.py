@@ -49,7 +49,8 @@ class Api:
 
     def __init__(self, order: Sequence[Turn] = ()) -> None:
         """Create an empty store. `order`, if given, fixes the order of the first writes."""
-        self.store, self.order = Store(), Order(order)
+        self.store = Store()
+        self.order = Order(order)
         self.copies = 0
         self.writes: list[float] = []
         """The times of all Lease writes."""

@@ -23,7 +23,9 @@ _MISSING = object()
 
 def record_update(current: Object | None, lease: Object, name: str, time: str) -> dict[str, Any]:
     """Return `lease` with the fields that differ from `current` owned by the manager `name`."""
-    old, new, manager = _flatten(current or {}), _flatten(lease), (name, "Update")
+    old = _flatten(current or {})
+    new = _flatten(lease)
+    manager = (name, "Update")
     changed = {path for path in old.keys() | new.keys() if old.get(path, _MISSING) != new.get(path, _MISSING)}
     owners = {owner: paths - changed for owner, paths in _read_owners(current).items()}
     owners[manager] = owners.get(manager, set()) | (changed & new.keys())
@@ -36,7 +38,9 @@ def apply(current: Object | None, applied: Object, name: str, time: str, *, forc
     Raises:
         ApiError: Another manager owns a field that would change, and `force` is not set.
     """
-    old, owners, manager = _flatten(current or {}), _read_owners(current), (name, "Apply")
+    old = _flatten(current or {})
+    owners = _read_owners(current)
+    manager = (name, "Apply")
     wanted = {path: value for path, value in _flatten(applied).items() if path[-1] != "."}
     previous = owners.pop(manager, set())
     changed = {path for path, value in wanted.items() if old.get(path, _MISSING) != value}
@@ -111,7 +115,8 @@ def _write_owners(
     current: Object | None, lease: Object, owners: _Owners, writer: _Manager | None, time: str
 ) -> dict[str, Any]:
     """Return `lease` with `managedFields`. Only `writer` gets a new time, so an unchanged write stays a no-op."""
-    previous, entries = _get_entries(current), []
+    previous = _get_entries(current)
+    entries = []
     for manager, paths in sorted(owners.items()):
         tree: dict[str, Any] = {}
         for path in sorted(paths):

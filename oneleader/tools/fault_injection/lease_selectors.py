@@ -22,7 +22,8 @@ _FIELD = re.compile(r"metadata\.(name|namespace)(==?|!=)(.*)")
 
 def parse_selector(namespace: str | None, query: Mapping[str, str]) -> Selector:
     """Return the selector of a request for one namespace, or for all if it is None. Raises BadRequestError."""
-    labels, fields = query.get("labelSelector", "").strip(), query.get("fieldSelector", "")
+    labels = query.get("labelSelector", "").strip()
+    fields = query.get("fieldSelector", "")
     terms = [_parse_label_term(term.strip()) for term in _SEPARATOR.split(labels)] if labels else []
     terms += [_parse_field_term(term) for term in fields.split(",") if term]
     return lambda lease: namespace in (None, lease["metadata"]["namespace"]) and all(term(lease) for term in terms)

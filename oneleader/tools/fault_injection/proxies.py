@@ -58,7 +58,8 @@ class ExternalServer:
 
     def build_launch_settings(self, front: Endpoint, command: tuple[str, ...], folder: Path) -> LaunchSettings:
         """Substitute the proxy's address for `{server}` and its port for `{port}` in the command."""
-        address, port = f"127.0.0.1:{front.port}", str(front.port)
+        address = f"127.0.0.1:{front.port}"
+        port = str(front.port)
         whole = tuple(word.replace("{server}", address).replace("{port}", port) for word in command)
         return LaunchSettings(whole, {"ONELEADER_SERVER": address})
 

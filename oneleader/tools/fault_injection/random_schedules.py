@@ -32,12 +32,10 @@ def generate_scenario(reasons: Mapping[FaultKind, Reason], seed: int, number: in
     deeds = [deed for deed in reasons if deed is not FaultKind.PAUSE]
     strikes = []
     for _ in range(random.randint(1, MAX_FAULTS)):
-        deed, whom, at, lasts = (
-            random.choice(deeds),
-            random.choice(WHOM),
-            random.randint(0, LATEST_START_TENTHS) / 10,
-            random.choice(FAULT_LENGTHS_LEASES),
-        )
+        deed = random.choice(deeds)
+        whom = random.choice(WHOM)
+        at = random.randint(0, LATEST_START_TENTHS) / 10
+        lasts = random.choice(FAULT_LENGTHS_LEASES)
         strikes.append(
             ScheduledFault(
                 deed, 0 if deed in AT_ONCE else lasts, FaultTarget.ALL if deed is FaultKind.DELETE else whom, at

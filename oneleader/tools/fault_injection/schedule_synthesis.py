@@ -71,7 +71,8 @@ def derive_faults(elsewhere: ExternalServer, lease: float) -> tuple[tuple[Schedu
         return SkipReason.NO_SPEC, "cannot identify the election library from its traffic; name its spec with --spec"
     where = f"in the spec {stage.model.protocol.name} with a lease of {lease:g} s,"
     try:
-        others, run = note_restart_limitation(stage), derive_scenario(stage)
+        others = note_restart_limitation(stage)
+        run = derive_scenario(stage)
     except RunBlockedError as problem:
         return SkipReason.UNDECIDED, f"{where} no scenario can be derived: {problem}"
     if run is None:

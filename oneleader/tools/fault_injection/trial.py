@@ -67,7 +67,8 @@ async def run_trial(program: Program, schedule: Schedule) -> TrialResult:
         return await _replay_counterexample(program, schedule)
     async with start_world(program, program.elsewhere or Api()) as world:
         lease = await _warm_up(world, program)
-        note, unplayed = "" if program.elsewhere is None else program.elsewhere.warn_of_lease_mismatch(), None
+        note = "" if program.elsewhere is None else program.elsewhere.warn_of_lease_mismatch()
+        unplayed = None
         if schedule.is_computed and program.elsewhere is not None:
             schedule, played, unplayed = await _derive_scenario(world, program.elsewhere, schedule, lease)
             note = "; ".join(filter(None, (note, played)))
@@ -96,7 +97,8 @@ async def _derive_scenario(
 async def _warm_up(world: World, program: Program) -> float:
     """Run the program without faults until it works properly, and return its lease duration."""
     await world.wait_until_active(program.patience)
-    lease, since = world.lease(), time.monotonic()
+    lease = world.lease()
+    since = time.monotonic()
     await world.watch(CALM_BEFORE * lease)
     world.refuse_one_identity()
     world.refuse_silence(since, lease)
@@ -122,7 +124,8 @@ async def _replay_counterexample(program: Program, schedule: Schedule) -> TrialR
         await world.watch(program.patience, until=lambda: bool(api.writes))
         begin = time.monotonic()
         await world.watch(patience, until=lambda: not api.order.left)
-        left, end = list(api.order.left), time.monotonic()
+        left = list(api.order.left)
+        end = time.monotonic()
         api.order.release()
         await world.watch(CALM_AFTER * lease)
         await world.watch(patience, until=lambda: world.is_any_active(MAX_REPORT_GAP_LEASES * lease))
@@ -138,7 +141,8 @@ async def _replay_counterexample(program: Program, schedule: Schedule) -> TrialR
 def _evaluate(
     world: World, schedule: Schedule, lease: float, patience: float, struck: Sequence[InjectedFault]
 ) -> TrialResult:
-    began, end = world.began, time.monotonic()
+    began = world.began
+    end = time.monotonic()
     lines = [
         replace(line, after=line.after - began, by=line.by - began) for copy in world.copies for line in copy.lines
     ]
@@ -170,7 +174,8 @@ async def _inject_faults(world: World, schedule: Schedule, lease: float) -> list
 
 async def _inject_fault(world: World, strike: ScheduledFault, lease: float) -> InjectedFault:
     await asyncio.sleep(strike.at * lease)
-    copies, begin = world.resolve_targets(strike.whom), time.monotonic()
+    copies = world.resolve_targets(strike.whom)
+    begin = time.monotonic()
     match strike.deed:
         case FaultKind.DELETE:
             world.server.delete()

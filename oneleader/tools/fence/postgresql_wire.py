@@ -80,7 +80,8 @@ class MessageParser:
         Raise `WireProtocolError` on bad framing.
         """
         messages: list[tuple[bytes, bytes]] = []
-        position, end = 0, len(data)
+        position = 0
+        end = len(data)
         while position < end:
             if not self._left:
                 if self._begun or end - position < HEADER.size:

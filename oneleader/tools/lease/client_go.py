@@ -94,7 +94,8 @@ def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = Non
     with limit_optimization(QUICKLY_COMPILED):
         result = run_query(load_spec(spec), settings, query, on_remark)
 
-    failover, fatal_stall = timing.compute_failover(settings), timing.compute_fatal_stall(settings)
+    failover = timing.compute_failover(settings)
+    fatal_stall = timing.compute_fatal_stall(settings)
     analysis = Analysis(
         settings=settings,
         effective_duration=effective.duration,
@@ -114,7 +115,8 @@ def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = Non
 def _add_verdict(analysis: Analysis, query: Query, result: CheckResult) -> Analysis:
     """Combine the formulas with the model check. The verdict is safe only if neither of them contradicts it."""
     settings = analysis.settings
-    worst, overlap = timing.WorstCase.from_settings(settings), timing.compute_overlap(settings)
+    worst = timing.WorstCase.from_settings(settings)
+    overlap = timing.compute_overlap(settings)
     step = format_duration(query.tick)
     processes = (
         "2 clients, at most 3 writes to the Lease"
@@ -201,7 +203,8 @@ def _explain_split_brain(settings: Settings, worst: timing.WorstCase) -> Iterato
 
 
 def _explain_timeout(settings: Settings) -> str:
-    round_trip, timeout = 2 * settings.delay, floor(timing.compute_request_timeout(settings))
+    round_trip = 2 * settings.delay
+    timeout = floor(timing.compute_request_timeout(settings))
     return (
         f"a round trip can take {format_duration(round_trip)}, and Kubernetes components time out after "
         f"{format_duration(timeout)}; pass a lower --api-delay if your API server is faster"

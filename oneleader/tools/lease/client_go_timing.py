@@ -148,7 +148,8 @@ def compute_failover(settings: Settings) -> Fraction | None:
     """Return the longest time from the leader's crash until a standby leads; None if every request can time out."""
     if 2 * settings.delay >= shrink(settings, compute_request_timeout(settings)):
         return None
-    wait, round_trip = stretch(settings, (1 + JITTER_FACTOR) * settings.retry), 2 * settings.delay
+    wait = stretch(settings, (1 + JITTER_FACTOR) * settings.retry)
+    round_trip = 2 * settings.delay
     # The leader's last write lands just after the standby's read, whose update then conflicts. It waits and reads.
     last_change_seen = 2 * round_trip + wait + round_trip
     # An attempt starts just before the lease expires, so only the next one reads and updates.

@@ -178,7 +178,8 @@ def _find_shortest_pause(case: Case, name: str, paused: str) -> int | None:
         safe, unsafe = _bracket_pause(case, name, paused, coarse, 0, limit * fine // coarse, 2)
         if unsafe is None:
             return None
-        low, high = safe * coarse // fine, min(limit, (unsafe + 1) * coarse // fine)
+        low = safe * coarse // fine
+        high = min(limit, (unsafe + 1) * coarse // fine)
     while True:
         low, shortest = _bracket_pause(case, name, paused, fine, low, high, 1)
         if shortest is not None or high == limit:

@@ -160,7 +160,8 @@ class Progress:
     def __init__(self, server: LanguageServer) -> None:
         window = server.client_capabilities.window
         self._shown = window is not None and bool(window.work_done_progress)
-        self._progress, self._token = server.work_done_progress, str(uuid.uuid4())
+        self._progress = server.work_done_progress
+        self._token = str(uuid.uuid4())
 
     async def begin(self, title: str, stop: Callable[[], None]) -> None:
         """Show the indicator with a cancel button that calls `stop`."""

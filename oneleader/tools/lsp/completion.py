@@ -122,7 +122,8 @@ def _propose_names(context: _Context, reading: Analysis) -> Iterator[Proposal]:
     wanted = _infer_expected_type(spot, reading)
     elsewhere = (entry for entry in reading.declarations.values() if entry.meaning.sort is not SymbolKind.LOCAL)
     for declared in (*spot.scope.locals.values(), *elsewhere):
-        meaning, of = declared.meaning, _type(declared, reading)
+        meaning = declared.meaning
+        of = _type(declared, reading)
         if (
             meaning.sort not in spot.sorts
             or not meaning.name.isidentifier()

@@ -264,7 +264,8 @@ def _in_leader(item: syntax.LeaderItem, names: Names) -> Iterator[NameUse]:
 
 def _in_assumption(words: tuple[syntax.Word, ...]) -> Iterator[NameUse]:
     """Yield the names in an assumption such as `eventually calm` or `weak delivery of vote`."""
-    strengths, kinds = [option.value for option in Strength], {option.value: option for option in ActionClass}
+    strengths = [option.value for option in Strength]
+    kinds = {option.value: option for option in ActionClass}
     texts = [word.text for word in words]
     if texts[0] not in strengths:
         phrases = (CALM, APART, *(f"{strength} {kind}" for strength in strengths for kind in kinds))

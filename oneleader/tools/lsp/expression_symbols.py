@@ -71,7 +71,8 @@ def iter_expression_names(
             yield from iter_expression_names(condition, within, names)
         case syntax.QuantifiedOver(_, variables, domain, body, _):
             yield from iter_expression_names(domain, scope, names)
-            of_each, within = infer_element_type(domain, scope, names), scope
+            of_each = infer_element_type(domain, scope, names)
+            within = scope
             for variable in variables:
                 within = within.with_local(variable, of_each, "a variable that ranges over a set of processes", names)
                 yield mark_binding(variable, within)

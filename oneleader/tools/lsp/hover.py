@@ -29,7 +29,8 @@ def describe_declaration(reading: Analysis, declared: Declaration) -> str:
 
 
 def _quote_declaration(reading: Analysis, declared: Declaration) -> str:
-    name, span = declared.meaning.name, reading.without_end(declared.text)
+    name = declared.meaning.name
+    span = reading.without_end(declared.text)
     if declared.meaning.sort is SymbolKind.LOCAL:
         return name if declared.type is None else f"{name}: {declared.type}"
     lines = list(reading.source.lines[span.line - 1 : span.end_line])

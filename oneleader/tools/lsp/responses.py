@@ -77,7 +77,8 @@ def list_diagnostics(document: Document, checked: Iterable[CheckOutput] = ()) ->
     for item in checked:
         if item.text == reading.source.text:
             for finding in extract_findings(item.verdict, reading):
-                span, severity = positions.visible_range(finding.span), types.DiagnosticSeverity.Error
+                span = positions.visible_range(finding.span)
+                severity = types.DiagnosticSeverity.Error
                 source = f"{SOURCE} check {item.verdict.check}"
                 diagnostics.append(types.Diagnostic(span, finding.message, severity=severity, source=source))
     return diagnostics

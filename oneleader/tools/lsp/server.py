@@ -155,7 +155,8 @@ def _register_document_features(server: Server) -> None:
     @server.feature(types.TEXT_DOCUMENT_CODE_ACTION)
     def actions(params: types.CodeActionParams) -> list[types.CodeAction]:
         uri = params.text_document.uri
-        running, checked = server.checks.list_running(uri), server.checks.get_results(uri)
+        running = server.checks.list_running(uri)
+        checked = server.checks.get_results(uri)
         return list(responses.iter_code_actions(server.document(uri), params.range, running, checked))
 
     @server.feature(types.TEXT_DOCUMENT_CODE_LENS)

@@ -113,7 +113,8 @@ def _explain_clause(clause: Clause, needed: ClauseJustification | None) -> Claus
 def _list_mutants(mutation_results: MutationResults) -> list[Mutant]:
     mutants = []
     for number, judged in enumerate(mutation_results.survey.judged):
-        mutant, trace = convert_mutant(judged), mutation_results.runs.get(number)
+        mutant = convert_mutant(judged)
+        trace = mutation_results.runs.get(number)
         if trace is not None:
             wrong, shows = trace.violation, trace.shows
             title = f"{wrong.property} is false after {count(len(trace), 'step')}" if wrong is not None else ""

@@ -282,8 +282,10 @@ def _has_property(exploration: Exploration, name: str) -> bool:
 
 def _disclaim_faults(evidence: Evidence) -> Iterator[Statement]:
     """Yield the disclaimers about real-world faults that the spec does not model."""
-    protocol, rejoins = evidence.protocol, evidence.has_guarantee(Guarantee.REJOIN)
-    network, kinds = protocol.network, {fault.kind for fault in protocol.faults if fault.up_to != 0}
+    protocol = evidence.protocol
+    rejoins = evidence.has_guarantee(Guarantee.REJOIN)
+    network = protocol.network
+    kinds = {fault.kind for fault in protocol.faults if fault.up_to != 0}
     growing = network.is_growing_set
     modelled = {
         "loss": network.loss or growing,

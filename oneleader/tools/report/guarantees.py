@@ -66,5 +66,6 @@ def list_runtime_assumptions(evidence: Evidence) -> Iterator[Fact]:
 
 def _describe_sizes(protocol: Protocol) -> Statement:
     assert protocol.leader is not None
-    largest, kind = find_largest_size(protocol), protocol.leader.kind
+    largest = find_largest_size(protocol)
+    kind = protocol.leader.kind
     return describe_count(None, kind) if largest is None else state("count.up_to", count=largest, kind=kind)

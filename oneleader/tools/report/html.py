@@ -62,7 +62,8 @@ def render_page(
     times = environment.from_string(wording.times).render(
         times=measured, unfolded=unfolded, data=_embed_json(list(measured))
     )
-    data, report = _embed_json(report), wording.apply(report)
+    data = _embed_json(report)
+    report = wording.apply(report)
     return environment.from_string(wording.page).render(
         report=report,
         certificate=_to_data_url("application/x-xz", certificate) if certificate else "",

@@ -116,7 +116,8 @@ def _summarize_simulation(protocol: Protocol, simulation: CampaignResult) -> Ite
     from oneleader.tools.simulate.as_json import sum_statistics
 
     wording = load_wording()
-    total, world = sum_statistics(simulation.counted), simulation.world
+    total = sum_statistics(simulation.counted)
+    world = simulation.world
     runs = f"{len(simulation.counted):,} runs of {wording.format(describe_sizes(protocol, [world.sizes]))}"
     yield f"{runs}, {total.seconds:,.0f} simulated seconds in total, starting at seed {total.seed}."
     yield f"{total.faults:,} faults: {wording.format(join_statements('and', list(world.faults))) or 'none'}."

@@ -93,7 +93,8 @@ def run(
     whole, changes = (
         (protocol, None) if changing is None else (changing.both.protocol, map_switch_actions(changing.both))
     )
-    watch, lines = watch_of(whole, world.sizes, earlier, _initial_members(world), changes), Lines()
+    watch = watch_of(whole, world.sizes, earlier, _initial_members(world), changes)
+    lines = Lines()
     changed = upgraded = 0
     ran_new: set[Name] = set()
 

@@ -135,7 +135,8 @@ def schedule_of(protocol: Protocol, world: World, seed: int, both: MixedCluster 
     """Generate the faults and requests of a run from its seed. In a rolling upgrade, `both` is the mixed model."""
     asks = _list_requests(protocol, world.sizes)
     if both is not None:
-        old, sizes = both.succession.old, dict(zip((kind.name for kind in protocol.kinds), world.sizes, strict=True))
+        old = both.succession.old
+        sizes = dict(zip((kind.name for kind in protocol.kinds), world.sizes, strict=True))
         asks = tuple(dict.fromkeys((*asks, *_list_requests(old, tuple(sizes[kind.name] for kind in old.kinds)))))
         protocol = both.protocol
     names = list_process_names(protocol, world.sizes)

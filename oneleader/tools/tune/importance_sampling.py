@@ -81,10 +81,12 @@ def build_proposals(trial: Trial, leader: Name, timer: str | None) -> Proposals 
 
     `timer` names the election timer, whose durations determine which delays and pauses matter.
     """
-    world, period = trial.world, trial.period(leader)
+    world = trial.world
+    period = trial.period(leader)
     timers = [candidate for member in trial.cluster.members.values() for candidate in member.process.timers.values()]
     named = [candidate for candidate in timers if candidate.name == timer] or timers
-    shortest, longest = min(candidate.shortest for candidate in named), max(candidate.longest for candidate in named)
+    shortest = min(candidate.shortest for candidate in named)
+    longest = max(candidate.longest for candidate in named)
     before = longest + 2 * period + trial.slow + (4 * world.asks if trial.asks else 0.0)
     in_a_row = math.ceil(longest / period) if period else 1
     bad = max(MIN_RARE_EVENT_PROBABILITY, 1 - 1 / (in_a_row + 1))
@@ -110,7 +112,8 @@ def build_proposals(trial: Trial, leader: Name, timer: str | None) -> Proposals 
 
 def _find_listeners(trial: Trial, leader: Name) -> frozenset[str]:
     """Return the process types that the leader sends to within 1.5 heartbeat periods, or all types if it is silent."""
-    network, kinds = trial.cluster.network, set[str]()
+    network = trial.cluster.network
+    kinds = set[str]()
 
     def listen(kind: str) -> Callable[[Random], float]:
         def draw(random: Random) -> float:
@@ -212,7 +215,8 @@ class _Window:
             paused = {"leader": self.leader, "other": random.choice(self.others)}.get(kind)
             for name in cluster.members:
                 self._schedule_pauses(name, name == paused)
-        tokens, began = len(cluster.led), cluster.loop.time()
+        tokens = len(cluster.led)
+        began = cluster.loop.time()
         replica = cluster.members[self.leader].replica
         happened = cluster.run(
             luck.seconds, lambda: len(cluster.led) > tokens or replica is None or replica.token is None
@@ -278,7 +282,8 @@ class _Window:
         """Return the likelihood ratio of the messages for each victim count, averaged over victims and first
         messages.
         """
-        luck, count = self.luck, len(self.others)
+        luck = self.luck
+        count = len(self.others)
         # Messages that the leader sends while it steps down cannot have caused that.
         now = self.trial.cluster.loop.time()
         numbers = [self.numbers[name][: bisect_left(self.sent_at[name], now)] for name in self.others]

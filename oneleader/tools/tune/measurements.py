@@ -139,7 +139,8 @@ class Measurement:
         """
         if self.is_unstable:
             return FalseElections(Estimate(math.inf, math.inf, math.inf), UNSTABLE)
-        count, direct = self.counted, estimate_poisson_rate(self.counted, self.waited / SECONDS_PER_DAY)
+        count = self.counted
+        direct = estimate_poisson_rate(self.counted, self.waited / SECONDS_PER_DAY)
         weighted = estimate_election_rate(self.sample.windows)
         if count < MIN_COUNTED_ELECTIONS and weighted is not None and weighted.high >= direct.low:
             return FalseElections(weighted, FORCED)

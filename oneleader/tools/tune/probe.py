@@ -48,7 +48,8 @@ class Probe:
     stretches: int = 0
 
     def __call__(self, processes: Processes) -> Sample:
-        ground, timers = self.ground, self.setting.timers(self.ground.roles)
+        ground = self.ground
+        timers = self.setting.timers(self.ground.roles)
         seeds = Random(f"{ground.seed} {self.setting} {ground.down} {self.part}")
         limit = ELECTION_LIMIT_TIMEOUTS * (self.setting.start + self.setting.spread)
         try:

@@ -131,7 +131,8 @@ class Trial:
         Some protocols never notify a deposed leader, as with an expired lock. The application then finds out when
         storage rejects its old token.
         """
-        cluster, newest = self.cluster, self._newest_leader()
+        cluster = self.cluster
+        newest = self._newest_leader()
         for name in cluster.leaders():
             if name != newest and not cluster.members[name].loop.is_paused:
                 cluster.kill(name)
@@ -161,7 +162,9 @@ class Trial:
     def crash(self, leader: Name, down: int) -> Election:
         """Crash the leader and `down` other processes of its type, and wait for a new leader."""
         cluster = self.cluster
-        tokens, messages, start_time = len(cluster.led), cluster.network.carried, cluster.loop.time()
+        tokens = len(cluster.led)
+        messages = cluster.network.carried
+        start_time = cluster.loop.time()
         old = max(cluster.led)
         others = [name for name in cluster.members if name.kind == leader.kind and name != leader]
         for name in (leader, *self.random.sample(others, down)):
@@ -229,7 +232,8 @@ class Trial:
         pauses = self.world.pauses
         if pauses is None:
             return
-        random, loop = Random(self.random.getrandbits(64)), self.cluster.loop
+        random = Random(self.random.getrandbits(64))
+        loop = self.cluster.loop
 
         def pause_and_reschedule() -> None:
             self.pause_at(member.name, 0.0, draw(pauses.lasting, random))
@@ -245,7 +249,8 @@ class Trial:
         if not requests:
             return
         self.asks = True
-        random, loop = Random(self.random.getrandbits(64)), self.cluster.loop
+        random = Random(self.random.getrandbits(64))
+        loop = self.cluster.loop
 
         def ask() -> None:
             if member.replica is not None and member.replica.token is None:

@@ -154,7 +154,9 @@ def measure_idle_run(
     trial = Trial(processes, sizes, world, timers, f"idle {seed}", limit)
     trial.wait_for_stable_leader()
     cluster = trial.cluster
-    messages, tokens, start_time = cluster.network.carried, len(cluster.led), cluster.loop.time()
+    messages = cluster.network.carried
+    tokens = len(cluster.led)
+    start_time = cluster.loop.time()
     samples = max(int(seconds * 2), 20)
     moments = sorted(trial.random.uniform(0.0, seconds) for _ in range(samples))
     led = 0

@@ -52,7 +52,8 @@ def choose_and_validate(
     notify: Callable[[str], None],
 ) -> Verdict:
     """Choose a setting and validate it. `leaders` is the number of processes of the leader's type."""
-    remaining, dropped = list(results), list[Measurement]()
+    remaining = list(results)
+    dropped = list[Measurement]()
     for _ in range(MAX_VALIDATED_SETTINGS):
         chosen = choose_setting(remaining, allowed)
         if chosen.taken is None:

@@ -114,7 +114,8 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
 
     They are the spec's own tests of sets, whether a process belongs to its own sets, and whether its timers are armed.
     """
-    process, declared = ir.Self(ProcessType(kind)), protocol.kind(kind)
+    process = ir.Self(ProcessType(kind))
+    declared = protocol.kind(kind)
     own_sets = [item for item in declared.variables if item.type == SetType(process.type)]
     tested = [
         atom

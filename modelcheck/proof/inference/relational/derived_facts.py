@@ -27,7 +27,8 @@ MAX_ROLES_PER_SEND = 16
 @lru_cache(maxsize=8)
 def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the basic and the derived fact types. Each value of `place` gives separate variables."""
-    effects, facts = list_effects(protocol), list(list_fact_types(protocol, place))
+    effects = list_effects(protocol)
+    facts = list(list_fact_types(protocol, place))
     requests = {fact.of: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
     collected = list_collected_messages(protocol)
     derived: list[Fact] = []

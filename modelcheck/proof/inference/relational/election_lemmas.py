@@ -59,7 +59,8 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
     counted = (item for item in inclusions if (item.subject.form, item.witness.form) == (Form.MEMBER, Form.MESSAGE))
     for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
         subject, vote = tally.subject, tally.vote
-        owner, voter = subject.bound[0], ir.Local(VOTER_IDENTITY, "v", vote.bound[0].type)
+        owner = subject.bound[0]
+        voter = ir.Local(VOTER_IDENTITY, "v", vote.bound[0].type)
         has_voted = vote.quantified(
             ir.Quantifier.EXISTS, conjoin_expressions([equality(vote.bound[0], voter), *tally.conditions])
         )

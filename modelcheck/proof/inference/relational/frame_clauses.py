@@ -122,7 +122,8 @@ class FrameClauses(ClauseSource):
             return Rank.ORIGIN if part.has_origin else Rank.NEAR, 2, 3, 0
         if not isinstance(part, Clause):
             return Rank.PROPERTY, 0, 0, 0
-        length, facts = len(part.literals), part.frame.facts
+        length = len(part.literals)
+        facts = part.frame.facts
         if part.is_generalized:
             rank = Rank.GENERALIZED
         elif len(facts) == 1:

@@ -279,7 +279,8 @@ def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
                     if isinstance(node, ir.Assign) and node.variable == held.variable
                     if handler.event.sender in walk_nodes(node.value)
                 )
-                kind, messages = held.process.type.kind, tuple(dict.fromkeys(gathered))
+                kind = held.process.type.kind
+                messages = tuple(dict.fromkeys(gathered))
                 counts.append(_QuorumSet(kind, held.variable, held.type, call.definition, messages))
     return list(dict.fromkeys(counts))
 
@@ -389,7 +390,8 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
     """
     source = list_fact_types(protocol)[origin.fact]
     for count in find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
-        member, number = ir.Local(UNBOUND_IDENTITY, "m", count.of.of), source.columns[origin.number]
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
+        number = source.columns[origin.number]
         for held in _find_guard_variables(protocol, count):
             enough = _make_quorum_condition(
                 count, member, ir.Compare(ir.Comparison.GREATER_EQUAL, substitute_self(held, member), number)

@@ -23,7 +23,8 @@ RECENT_MESSAGE_COUNT = 6
 
 def sample_long_walks(model: Model, steps: int) -> Iterator[State]:
     """Yield a deterministic sample of the states that random walks visit in about `steps` steps."""
-    rng, start = random.Random(0), take_initial_step(model).state
+    rng = random.Random(0)
+    start = take_initial_step(model).state
     while start is not None and steps > 0:
         visited = list(_walk(model, start, rng))
         steps -= len(visited)
@@ -31,7 +32,8 @@ def sample_long_walks(model: Model, steps: int) -> Iterator[State]:
 
 
 def _walk(model: Model, state: State, rng: random.Random) -> Iterator[State]:
-    local_step_rate, recency_bias = rng.uniform(0.1, 0.5), rng.random()
+    local_step_rate = rng.uniform(0.1, 0.5)
+    recency_bias = rng.random()
     undelivered = sorted(state.packets, key=packet_order)
     yield state
     for _ in range(MAX_WALK_STEPS):

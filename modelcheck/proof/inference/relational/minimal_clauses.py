@@ -25,7 +25,8 @@ class MinimalClauses:
 
     def __init__(self, frame: Frame) -> None:
         self.frame = frame
-        literals, count = frame.literals, len(frame.literals)
+        literals = frame.literals
+        count = len(frame.literals)
         self._plain = np.array([*(at for at, literal in enumerate(literals) if literal.plain), count])
         self._refuted = np.zeros((len(self._plain), count + 1, count + 1), dtype=np.bool_)
         """For a plain literal and two others, whether they have been false together."""

@@ -46,7 +46,9 @@ class Grounding:
         self.is_sorted = np.array([all(list(part) == sorted(part) for part in choice) for choice in choices])
         assignments = np.array([sum(choice, ()) for choice in choices])
         self.atoms: list[tuple[Atom, tuple[int, ...]]] = []
-        variables_in_order, positions, columns = (*shape.processes, *shape.numbers), dict[object, int](), []
+        variables_in_order = (*shape.processes, *shape.numbers)
+        positions = dict[object, int]()
+        columns = []
         for atom in shape.atoms:
             chosen = list(map(tuple, assignments[:, list(map(variables_in_order.index, atom.mentioned))].tolist()))
             for values in dict.fromkeys(chosen):

@@ -157,7 +157,8 @@ def _get_reset_value(protocol: Protocol, place: ir.Expression) -> int | None:
 
 
 def _make_comparison(comparison: ir.Comparison, left: _NumericTerm, right: _NumericTerm, binds: bool = False) -> Atom:
-    compare, cut = eq if comparison is ir.Comparison.EQUAL else lt, len(left.variables)
+    compare = eq if comparison is ir.Comparison.EQUAL else lt
+    cut = len(left.variables)
     return Atom(
         ir.Compare(comparison, left.expression, right.expression),
         (*left.variables, *right.variables),
@@ -212,7 +213,8 @@ def receiving_atoms(
     protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]
 ) -> tuple[Atom, ...]:
     """Return atoms about process state, messages to the processes from any sender, and betweenness in a ring."""
-    own, about_numbers = _iter_state_atoms(protocol, processes), _number_atoms(protocol, processes, numbers)
+    own = _iter_state_atoms(protocol, processes)
+    about_numbers = _number_atoms(protocol, processes, numbers)
     return (
         *own,
         *about_numbers,

@@ -149,13 +149,15 @@ class _Tracker:
     """The known rows of one shape, and the ways in which a clause can bind its numbers."""
 
     def __init__(self, shape: Shape, tolerates_loss: bool) -> None:
-        self.shape, self.known = shape, KnownRows()
+        self.shape = shape
+        self.known = KnownRows()
         atoms = list(enumerate(shape.atoms))
         self._existential = to_mask(2 * at for at, atom in atoms if atom.carried is not None)
         self._seeds: dict[int, int] = {}
         """For each mask of literals that bind the first few numbers, the mask of the literals that may join them."""
         for count in range(len(shape.numbers) + 1):
-            bound, unbound = shape.numbers[:count], set(shape.numbers[count:])
+            bound = shape.numbers[:count]
+            unbound = set(shape.numbers[count:])
             usable = [(at, atom) for at, atom in atoms if unbound.isdisjoint(atom.variables)]
             allowed = to_mask(2 * at + sign for at, _ in usable for sign in (0, 1))
             allowed &= ~self._existential if tolerates_loss else -1

@@ -69,7 +69,8 @@ def read_arguments(
 def _read_words(words: list[Word], path: tuple[str, ...], command: str | None) -> Iterator[Entry]:
     expects_operand = command is not None  # a command starts with the program
     for word, following in zip(words, [*words[1:], Word("", 0)], strict=False):
-        is_operand, expects_operand = expects_operand, re.fullmatch(r"[0-9&]?[<>]+", word.text) is not None
+        is_operand = expects_operand
+        expects_operand = re.fullmatch(r"[0-9&]?[<>]+", word.text) is not None
         if flag := _FLAG.fullmatch(word.text):
             # A Java system property, such as `-Dleader.lease-duration`.
             *parents, leaf = re.sub(r"^-D(?=.*\.)", "", flag[1]).split(".")
@@ -97,8 +98,10 @@ def _read_inline_script(
     words: Sequence[Word], index: int, environment: Environment, path: tuple[str, ...], command: str | None
 ) -> Iterator[Entry]:
     """Read `sh -c SCRIPT NAME ARGUMENTS`. The words after the script reach a program only through `$0` and `$@`."""
-    script, rest = words[index], list(words[index + 1 :])
-    positional, passed = environment.fork(), []
+    script = words[index]
+    rest = list(words[index + 1 :])
+    positional = environment.fork()
+    passed = []
     if re.search(r"\bshift\b|\bset --", script.text):
         problem = f"is an argument of the script on line {script.line}, which changes its arguments"
         rest = [replace(word, problem=problem) for word in rest]

@@ -37,14 +37,13 @@ def is_dockerfile(statements: Sequence[Word]) -> bool:
 def read_dockerfile(statements: Sequence[Word], path: tuple[str, ...]) -> Iterator[Entry]:
     """Yield the entries of the final image. `ENTRYPOINT` and `CMD` form one command."""
     stages: dict[str, _Stage] = {}
-    stage, name = _Stage(), ""
+    stage = _Stage()
+    name = ""
     for statement in statements:
         if start := _FROM.fullmatch(statement.text.replace("\\\n", " ")):
             stages[name] = stage
-            stage, name = (
-                replace(stages.get(start[1].lower(), _Stage()), inherits_command=True),
-                (start[2] or "").lower(),
-            )
+            stage = replace(stages.get(start[1].lower(), _Stage()), inherits_command=True)
+            name = (start[2] or "").lower()
         elif instruction := _INSTRUCTION.fullmatch(statement.text):
             stage = _apply(stage, instruction[1].upper(), Word(instruction[2], statement.line), path)
     environment = Environment()

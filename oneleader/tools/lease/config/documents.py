@@ -289,14 +289,16 @@ class _Reader:
         for name, value in list_fields(node):
             yield name, position.source.get_word(value)
         for item in get_items(node):
-            word, fields = position.source.get_word(item), get_fields(item)
+            word = position.source.get_word(item)
+            fields = get_fields(item)
             if assignment := ASSIGNMENT.fullmatch(word.text):
                 yield assignment[1], Word(assignment[2], word.line)
             elif "value" in fields:
                 yield get_text(item, "name"), position.source.get_word(fields["value"])
             elif "valueFrom" in fields:
                 reference = get_node(item, "valueFrom", "configMapKeyRef")
-                config_map, key = self.find_config_map(reference, position), get_text(reference, "key")
+                config_map = self.find_config_map(reference, position)
+                key = get_text(reference, "key")
                 if config_map is not None and key in config_map.values:
                     self.used_values.append((config_map, key))
                     yield get_text(item, "name"), config_map.values[key]
@@ -342,7 +344,8 @@ class _Reader:
                     kind, key = (
                         ("Secret", "secretRef") if "secretRef" in get_fields(source) else ("ConfigMap", "configMapRef")
                     )
-                    name, line = get_text(source, key, "name"), position.source.get_word(source).line
+                    name = get_text(source, key, "name")
+                    line = position.source.get_word(source).line
                     position.block.entries.append(Entry(f"{kind} `{name}` (from `envFrom`)", None, line, Origin.UNREAD))
             self.read_fields(node, position, environment)
             self.attach_mounted_files(node, position)

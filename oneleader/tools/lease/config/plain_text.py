@@ -27,7 +27,8 @@ def read_plain_text(text: str, first_line: int, block: Block, path: tuple[str, .
     if is_dockerfile(statements):
         block.entries += read_dockerfile(statements, path)
         return
-    scanner, environment = CommandScanner(), Environment()
+    scanner = CommandScanner()
+    environment = Environment()
     commands: list[tuple[Command, tuple[str, ...]]] = []
     owners: list[Block] = []
     key_lines: set[int] = set()

@@ -114,7 +114,8 @@ def find_programs(text: str, file: str) -> FileSettings:
                 if member.role in TIMING_ROLES or MENTIONS_ELECTION.search(member.entry.name)
             ]
         elif (switch := _find_off_switch(group, is_template)) is not None:
-            place, owner = _locate(file, switch), f" for {group.label}" if group.label else ""
+            place = _locate(file, switch)
+            owner = f" for {group.label}" if group.label else ""
             disabled.append(f"{place}: leader election is turned off{owner}, so all replicas are active")
         else:
             programs.append(_make_program(group, file, is_template))
@@ -190,7 +191,8 @@ def _read_setting(members: list[Candidate], file: str) -> Value:
 
 
 def _parse_value(member: Candidate, file: str) -> int:
-    subject, text = f"{_locate(file, member)}: `{member.entry.name}`", (member.entry.value or "").strip()
+    subject = f"{_locate(file, member)}: `{member.entry.name}`"
+    text = (member.entry.value or "").strip()
     if member.entry.problem is not None:
         raise SettingsError(f"{subject} {member.entry.problem}")
     if member.role is Role.RELEASE:

@@ -146,7 +146,8 @@ class Environment:
 
     def _look_up(self, name: str) -> list[Word] | None:
         is_repeated = any(branch.construct in (Construct.LOOP, Construct.FUNCTION) for branch in self.branches)
-        earlier, later = self.assignments.get(name, []), self.upcoming.get(name, []) if is_repeated else []
+        earlier = self.assignments.get(name, [])
+        later = self.upcoming.get(name, []) if is_repeated else []
         if not earlier and not later:
             return None
         value = self._resolve(earlier, later)
