@@ -47,7 +47,7 @@ def immutable(cls: type[T]) -> type[T]:
 
 def _needs_standard_constructor(cls: type) -> bool:
     """Return whether a class uses a feature of `dataclass` that `_compile_constructor` lacks."""
-    declared = (value for value in vars(cls).values() if isinstance(value, Field))
+    declared = [value for value in vars(cls).values() if isinstance(value, Field)]
     inherited = getattr(cls, "__dataclass_fields__", {}).values()
     return (
         hasattr(cls, "__post_init__")

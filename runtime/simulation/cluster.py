@@ -260,7 +260,7 @@ def cluster_of(
     processes: Mapping[str, Process[Any, Any]],
     sizes: Mapping[str, int],
     seed: int,
-    link: Link = Link(),  # noqa: B008 - immutable
+    link: Link = Link(),
     timers: Mapping[str, tuple[float, float]] | None = None,
     latency: Callable[[Random], float] = lambda _: 0.0,
     rates: Callable[[Random], float] = lambda _: 1.0,

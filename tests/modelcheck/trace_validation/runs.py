@@ -51,7 +51,7 @@ def simulated(
     nodes: int = 3,
     times: int = 6,
     happenings: tuple[Happening, ...] = (crash, partition, pause),
-    link: Link = Link(loss=0.05, duplication=0.05),  # noqa: B008 - immutable
+    link: Link = Link(loss=0.05, duplication=0.05),
 ) -> Files:
     """Return the traces of a simulated Raft cluster under a given number of faults."""
     processes, sizes = {"node": PROCESS}, {"node": nodes}

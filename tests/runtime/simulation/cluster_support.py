@@ -12,5 +12,5 @@ QUICK = {"election": (0.15, 0.3), "heartbeat": (0.05, 0.05)}
 LOSSY = Link(0.0005, 0.02, loss=0.1, duplication=0.05)
 
 
-def raft(seed: int, nodes: int = 3, link: Link = Link(), **more: Any) -> Cluster:  # noqa: B008 - immutable
+def raft(seed: int, nodes: int = 3, link: Link = Link(), **more: Any) -> Cluster:
     return cluster_of({"node": PROCESS}, {"node": nodes}, seed, link, QUICK, **more)
