@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 
 from bench.measure import describe_machine
 from bench.tables import RESULTS, markdown_table, replace_block
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
+from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs

@@ -127,11 +127,15 @@ def time_once(model: Model, claim: Property, without: frozenset[str]) -> Propert
     nodes, bounds = sum(model.sizes), describe_bounds(model)
     if claim.kind is PropertyKind.RECOVERS:
         recovery = check_recovers(model, claim, Limits())
-        verdict = "always reachable" if recovery.holds else f"not reached from {recovery.lost + recovery.cut} states"
+        verdict = (
+            "always reachable"
+            if recovery.holds
+            else f"not reached from {recovery.failing_states + recovery.blocked_states} states"
+        )
         steps = 0
-        sizes, fairness, rebased = recovery.asked, "", False
+        sizes, fairness, rebased = recovery.start_states, "", False
     else:
-        result = check_leads_to(model, claim, Limits(), kept=LEADS_TO_REDUCTIONS - without)
+        result = check_leads_to(model, claim, Limits(), reductions=LEADS_TO_REDUCTIONS - without)
         verdict = {True: "holds", False: "violated", None: "unknown"}[result.holds]
         sizes, steps, fairness, rebased = result.states, result.steps, str(result.fairness), bool(result.rebased)
     return PropertyMeasurement(

@@ -142,7 +142,7 @@ class NativeEngine:
             spent = self._spent.get(sizes, 0.0)
             if self.seconds and spent > self.seconds:
                 raise SearchStoppedError(Status.TIME)
-            if self.states and space.looked_at > self.states:
+            if self.states and space.explored_states > self.states:
                 raise StateLimitError
             space.limits = replace(space.limits, seconds=self.seconds - spent if self.seconds else 0.0)
             try:

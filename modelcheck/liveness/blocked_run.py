@@ -35,7 +35,7 @@ class BlockedRun:
         steps: The description of each step.
         blocked: The description of the next step, which exceeds a bound; empty if none was found.
         bounds: The bounds that block steps.
-        gone: The processes that `with a quorum` or `with one` removes.
+        crashed: The processes that `with a quorum` or `with one` removes.
         stabilizes_after: The number of steps after which faults stop, or None if they never do.
         runaway: A process that can exceed any bound with steps of its own, without the goal being reached.
         has_lasting_fault: Whether a process is down or partitioned at the end.
@@ -46,7 +46,7 @@ class BlockedRun:
     steps: tuple[str, ...]
     blocked: str
     bounds: tuple[str, ...]
-    gone: tuple[Name, ...] = ()
+    crashed: tuple[Name, ...] = ()
     stabilizes_after: int | None = None
     runaway: Name | None = None
     has_lasting_fault: bool = False

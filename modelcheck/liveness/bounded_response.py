@@ -13,9 +13,9 @@ longer, so it is unknown. A full link delays nothing, because the messages on it
 from __future__ import annotations
 
 import ctypes
-import time
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from ctypes import POINTER, byref, c_uint32, c_uint64, c_void_p
 from dataclasses import replace
 from functools import cached_property
@@ -24,42 +24,35 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.analysis.reductions import ALL
-from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness import reference_bounded_response as reference
 from oneleader.modelcheck.liveness.bounded_response_model import (
     BOUND_INCREMENTS,
     build_bounded_response_model,
     build_display_model,
 )
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult, describe_late_run
-from oneleader.modelcheck.liveness.checkpoint import seconds_left
+from oneleader.modelcheck.liveness.dead_ends import TraceBuilder
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
-    SearchStoppedError,
-    compile_with_goals,
-    compute_liveness_reductions,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import build_process_mask, list_crash_groups, watch_of
+from oneleader.modelcheck.liveness.pipeline import LivenessTask, search_with_rising_bounds
 from oneleader.modelcheck.liveness.reference_recovers import (
-    crash_and_heal,
-    is_asked,
+    VisitCallback,
     iter_stable_steps,
-    with_faulty_phase_bounds,
 )
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.emit_context import goals_of
-from oneleader.modelcheck.native.engine import Words
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError, follow_path
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
+from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
+from oneleader.modelcheck.liveness.violations import describe_late_run
+from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
-from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
+from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
-from oneleader.spec.time_assumptions import describe_timing
 
 TICK, TARGET = 1 << 31, (1 << 30) - 1
 """Masks for an encoded edge: the flag that marks a tick, and the index of the target state."""
@@ -82,99 +75,97 @@ class _Lateness(ctypes.Structure):
 
 
 def check_bounded_response(
-    model: Model, claim: Property, limits: Limits, wanted: frozenset[str] = ALL, *, native: bool = True
+    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
 ) -> BoundedResponseResult:
-    """Check a `recovers ... within` property, raising the bounds while they block relevant steps.
+    """Check a `recovers ... within`, raising the bounds while they block relevant steps. See `LivenessTask`."""
+    task = LivenessTask(
+        model, BoundedResponseResult(claim, max_down=count_max_down(model, claim)), limits, reductions, native
+    )
 
-    The model must already have been explored within its bounds without a violation.
+    def search(raised_by: int) -> BoundedResponseResult:
+        prepared = build_bounded_response_model(model, claim, raised_by)
+        return task.search(prepared, _check_natively, _check_with_reference, raised_by=raised_by)
 
-    Args:
-        model: The checked model.
-        claim: The property.
-        limits: The time and memory limits.
-        wanted: The reductions to use where they apply.
-        native: Whether to try the compiled engine before the reference semantics.
-    """
-    start_time = time.monotonic()
-    groups, _ = list_crash_groups(model, claim)
-    whole = build_bounded_response_model(model, claim)
-    best: BoundedResponseResult | None = None
-    for more in BOUND_INCREMENTS if model.caps.declared else (0,):
-        left = seconds_left(limits.seconds, time.monotonic() - start_time)
-        whole = build_bounded_response_model(model, claim, more)
-        result = _check_natively(model, whole, claim, groups, replace(limits, seconds=left), wanted) if native else None
-        result = replace(
-            result or _check_with_reference(whole, claim, groups, replace(limits, seconds=left)), more=more
-        )
-        if result.stopped is None or result.stopped is Status.CANCELLED or best is None:
-            best = result
-        else:
-            best = replace(best, stopped_later=result.stopped)
-        if result.stopped is not None or result.is_violated or not result.cut:
-            break
-    assert best is not None and whole.protocol.clocks is not None
-    times = tuple(describe_timing(whole.protocol.clocks, drifts=whole.drifts))
-    if whole.protocol.timing is not None and whole.protocol.timing.delay is None:
-        times += ("      (the spec sets no `delay`, so add your message latency to this time)",)
-    gone = max(map(len, groups), default=0)
-    return replace(best, times=times, gone=gone, seconds=time.monotonic() - start_time)
+    increments = BOUND_INCREMENTS if model.caps.declared else (0,)
+    result = search_with_rising_bounds(increments, search, lambda last: last.holds is None and last.blocked_states > 0)
+    if model.protocol.timing is not None and model.protocol.timing.delay is None:
+        advice = "      (the spec sets no `delay`, so add your message latency to this time)"
+        result = replace(result, timing=(*result.timing, advice))
+    return task.finish(result)
+
+
+def _make_result(
+    blank: BoundedResponseResult, prepared: Model, delay: reference.WorstCaseDelay
+) -> BoundedResponseResult:
+    assert prepared.protocol.clocks is not None
+    latest = None if delay.ticks is None else delay.ticks * prepared.protocol.clocks.timing.tick
+    if latest is None:
+        reason = Reason.NEVER_REACHED
+    elif latest > blank.limit:
+        reason = Reason.TOO_LATE
+    elif delay.timelocked_states:
+        reason = Reason.TIMELOCK
+    else:
+        reason = Reason.TIME_BEYOND_BOUNDS if delay.blocked_states else Reason.IN_TIME
+    return replace(
+        blank,
+        reason=reason,
+        latest=latest,
+        states=delay.states,
+        start_states=delay.start_states,
+        waiting_states=delay.waiting_states,
+        failing_states=delay.failing_states,
+        blocked_states=delay.blocked_states,
+        timelocked_states=delay.timelocked_states,
+        bounds=tuple(sorted(delay.bounds)),
+    )
+
+
+def _check_with_reference(
+    task: LivenessTask[BoundedResponseResult], prepared: Model, on_visit: VisitCallback
+) -> BoundedResponseResult:
+    (timed_claim,) = prepared.protocol.properties
+    groups, _ = list_crash_groups(task.model, task.claim)
+    return _make_result(
+        task.blank, prepared, reference.compute_worst_case_delay(prepared, timed_claim, groups, on_visit)
+    )
 
 
 def _check_natively(
-    model: Model,
-    prepared: Model,
-    claim: Property,
-    groups: Sequence[tuple[Name, ...]],
-    limits: Limits,
-    wanted: frozenset[str],
-) -> BoundedResponseResult | None:
-    """Check the property with the native engine, or return None if the model cannot be compiled."""
-    (timed,) = prepared.protocol.properties
-    assert prepared.protocol.clocks is not None
-    try:
-        of = compile_with_goals(prepared, goals_of(timed), compute_liveness_reductions(prepared, wanted, limits))
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
-        return None
-    names = of.explorer.emitted.bounds.names
-    harmless = sum(1 << number for number, name in enumerate(names) if reference.is_of_a_link(name))
-    try:
-        with open_graph(of, limits) as reached, open_graph(of, limits) as after:
-            reached.add_reachable_states()
-            after.seed(reached, [build_process_mask(prepared, group) for group in groups], Phase.LEFT)
-            asked = len(after)
-            handle = c_void_p(_declare_functions(of).late_new(after.handle))
-            if handle.value is None:
-                raise MemoryError
-            try:
-                out = _Lateness()
-                after.run(lambda: of.core.late_find(handle, int(Phase.LEFT), harmless, byref(out)))
-                latest = None if out.ticks == NEVER else out.ticks * prepared.protocol.clocks.timing.tick
-                result = BoundedResponseResult(
-                    claim,
-                    latest,
-                    asked,
-                    out.open,
-                    len(after),
-                    out.never,
-                    out.cut,
-                    tuple(sorted(of.bounds(out.bounds))),
-                    symmetric=of.explorer.reductions.symmetry,
-                    held_up=out.held,
-                )
-                if not out.open:
-                    return result
-                run = _TraceBuilder(model, of, reached, after, claim, groups, _TimedEdges(of, after, handle, out.worst))
-                return replace(result, trace=run.trace(latest))
-            finally:
-                of.core.late_free(handle)
-    except SearchStoppedError as stop:
-        return BoundedResponseResult(claim, 0, stopped=stop.status)
-    except MemoryError:
-        return BoundedResponseResult(claim, 0, stopped=Status.MEMORY)
+    task: LivenessTask[BoundedResponseResult], compiled: CompiledModel, limits: Limits
+) -> BoundedResponseResult:
+    groups, _ = list_crash_groups(task.model, task.claim)
+    with open_graph(compiled, limits) as reached, open_graph(compiled, limits) as stable, ExitStack() as cleanup:
+        reached.add_reachable_states()
+        stable.seed(reached, groups, Phase.LEFT)
+        start_states = len(stable)
+        handle = c_void_p(_declare_functions(compiled).late_new(stable.handle))
+        if handle.value is None:
+            raise MemoryError
+        cleanup.callback(compiled.core.late_free, handle)
+        counts = _Lateness()
+        stable.run(lambda: compiled.core.late_find(handle, int(Phase.LEFT), compiled.channel_bounds, byref(counts)))
+        delay = reference.WorstCaseDelay(
+            ticks=None if counts.ticks == NEVER else counts.ticks,
+            start_states=start_states,
+            waiting_states=counts.open,
+            states=len(stable),
+            failing_states=counts.never,
+            blocked_states=counts.cut,
+            bounds=compiled.bounds(counts.bounds),
+            timelocked_states=counts.held,
+        )
+        result = _make_result(
+            replace(task.blank, symmetric=compiled.explorer.reductions.symmetry), compiled.model, delay
+        )
+        if not counts.open:
+            return result
+        builder = TraceBuilder(task.model, compiled, reached, stable, Phase.LEFT, groups)
+        return replace(result, trace=_build_trace(builder, _TimedEdges(compiled, stable, handle, counts.worst), result))
 
 
-def _declare_functions(of: CompiledModel) -> ctypes.CDLL:
-    library = of.core
+def _declare_functions(compiled: CompiledModel) -> ctypes.CDLL:
+    library = compiled.core
     library.late_new.argtypes, library.late_new.restype = [c_void_p], c_void_p
     library.late_free.argtypes, library.late_free.restype = [c_void_p], None
     library.late_find.argtypes = [c_void_p, ctypes.c_int, c_uint64, POINTER(_Lateness)]
@@ -195,49 +186,53 @@ def _declare_functions(of: CompiledModel) -> ctypes.CDLL:
 class _TimedEdges:
     """A view of the fault-free edges and each state's worst-case ticks, valid until the native search is freed."""
 
-    of: CompiledModel
-    after: Graph
+    compiled: CompiledModel
+    stable: Graph
     handle: c_void_p
-    begin: int
+    start: int
 
     @cached_property
-    def first(self) -> NDArray[np.uint64]:
-        return np.ctypeslib.as_array(self.of.core.late_first(self.handle), (len(self.after) + 1,))
+    def offsets(self) -> NDArray[np.uint64]:
+        return np.ctypeslib.as_array(self.compiled.core.late_first(self.handle), (len(self.stable) + 1,))
 
     @cached_property
-    def to(self) -> NDArray[np.uint32]:
-        count = int(self.of.core.late_steps(self.handle))
-        return np.ctypeslib.as_array(self.of.core.late_to(self.handle), (count,)) if count else np.zeros(0, np.uint32)
+    def targets(self) -> NDArray[np.uint32]:
+        count = int(self.compiled.core.late_steps(self.handle))
+        return (
+            np.ctypeslib.as_array(self.compiled.core.late_to(self.handle), (count,))
+            if count
+            else np.zeros(0, np.uint32)
+        )
 
     @cached_property
     def ticks(self) -> NDArray[np.uint32]:
-        return np.ctypeslib.as_array(self.of.core.late_ticks(self.handle), (len(self.after),))
+        return np.ctypeslib.as_array(self.compiled.core.late_ticks(self.handle), (len(self.stable),))
 
     @cached_property
-    def part(self) -> NDArray[np.uint32]:
-        return np.ctypeslib.as_array(self.of.core.late_part(self.handle), (len(self.after),))
+    def components(self) -> NDArray[np.uint32]:
+        return np.ctypeslib.as_array(self.compiled.core.late_part(self.handle), (len(self.stable),))
 
     def steps(self, state: int) -> list[tuple[int, bool]]:
         """Return the successors of a state, each with whether the step is a tick."""
-        begin, end = int(self.first[state]), int(self.first[state + 1])
-        return [(to & TARGET, bool(to & TICK)) for to in self.to[begin:end].tolist()]
+        begin, end = int(self.offsets[state]), int(self.offsets[state + 1])
+        return [(to & TARGET, bool(to & TICK)) for to in self.targets[begin:end].tolist()]
 
     def find_longest_run(self) -> tuple[list[int], list[int]]:
         """Return the states of a longest run, without the first, as a prefix and a cycle.
 
         A finite run ends at the goal or at a bound, and its cycle is empty.
         """
-        path = [self.begin]
-        left = int(self.ticks[self.begin])
+        path = [self.start]
+        left = int(self.ticks[self.start])
         if left == NEVER:
             path = self._find_path(
                 path[-1], lambda state: self._find_cycle_tick(state) is not None, lambda to, _: self.ticks[to] == NEVER
             )
             start = path[-1]
-            part = self.part[start]
+            part = self.components[start]
 
             def within(to: int, _: bool) -> bool:
-                return bool(self.part[to] == part)
+                return bool(self.components[to] == part)
 
             turn = self._find_cycle_tick(start)
             assert turn is not None
@@ -249,7 +244,7 @@ class _TimedEdges:
             path.append(following)
             left -= 1
         end = self._find_path(
-            path[-1], lambda state: self.first[state] == self.first[state + 1], self._keeps_remaining_ticks(0)
+            path[-1], lambda state: self.offsets[state] == self.offsets[state + 1], self._keeps_remaining_ticks(0)
         )
         return [*path[1:], *end[1:]], []
 
@@ -265,7 +260,9 @@ class _TimedEdges:
 
     def _find_cycle_tick(self, state: int) -> int | None:
         """Return the target of a tick that stays in the state's SCC, if there is one."""
-        return next((to for to, tick in self.steps(state) if tick and self.part[to] == self.part[state]), None)
+        return next(
+            (to for to, tick in self.steps(state) if tick and self.components[to] == self.components[state]), None
+        )
 
     def _find_path(self, start: int, wanted: Callable[[int], bool], allowed: Callable[[int, bool], bool]) -> list[int]:
         """Return a shortest path to a wanted state, or to the last state visited if a bound cuts off all such paths."""
@@ -286,89 +283,62 @@ class _TimedEdges:
         return path[::-1]
 
 
-@immutable
-class _TraceBuilder:
-    """Converts a path of packed states to a trace of the reference semantics."""
+def _build_trace(builder: TraceBuilder, edges: _TimedEdges, result: BoundedResponseResult) -> Trace:
+    """Return a longest run as a trace of the reference semantics."""
+    faulty_steps, state, gone = builder.follow_to_seed(edges.start)
+    stem, cycle = edges.find_longest_run()
+    stable_steps, state = _follow_path(builder.stable, state, stem)
+    only_time_passes = result.latest is None and cycle == [stem[-1] if stem else edges.start]
+    cycle_length = 0
+    if cycle and not only_time_passes:
+        rounds, cycle_length = _unroll_cycle(builder.stable, state, cycle)
+        stable_steps += rounds
+    model = build_display_model(builder.model, result.claim, gone)
+    trace = build_timed_trace(model, [successor.step for successor in faulty_steps], gone, stable_steps)
+    return replace(
+        extend_with_ticks(trace) if only_time_passes else trace,
+        violation=describe_late_run(result.claim, result.latest, gone, only_time_passes=only_time_passes),
+        calm=len(trace) - len(stable_steps),
+        loop=len(trace) - cycle_length if cycle_length else None,
+    )
 
-    model: Model
-    of: CompiledModel
-    reached: Graph
-    after: Graph
-    claim: Property
-    groups: Sequence[tuple[Name, ...]]
-    ways: _TimedEdges
 
-    def trace(self, latest: int | None) -> Trace:
-        taken, state, gone = self._build_prefix()
-        begun = len(taken)
-        way, round_ = self.ways.find_longest_run()
-        for number in way:
-            step, state = self._find_step(state, self.after.words(number))
-            taken.append(step)
-        loop, waits = None, latest is None and round_ == [way[-1] if way else self.ways.begin]
-        if round_ and not waits:
-            loop, more = self._unroll_cycle(state, round_)
-            loop, taken = len(taken) + loop, [*taken, *more]
-        shown = build_display_model(self.model, self.claim, gone)
-        trace = build_timed_trace(shown, taken[:begun], gone, taken[begun:])
-        added = len(trace) - len(taken)
-        trace = extend_with_ticks(trace) if waits else trace
-        return replace(
-            trace,
-            violation=describe_late_run(self.claim, latest, gone, stands=waits),
-            calm=begun + added,
-            loop=None if loop is None else loop + added,
-        )
+def _follow_path(graph: Graph, state: State, path: Sequence[int]) -> tuple[list[Step], State]:
+    """Return the fault-free steps from `state` through the packed states of `path`, and the last state."""
+    steps = []
+    for number in path:
+        is_next = graph.matcher(graph.words(number))
+        for successor in iter_stable_steps(graph.compiled.model, state, Phase.LEFT):
+            if successor.state is not None and successor.beyond is None and is_next(successor.state):
+                steps.append(successor.step)
+                state = successor.state
+                break
+        else:
+            raise EngineMismatchError("the reference semantics has no such step after faults stop")
+    return steps, state
 
-    def _build_prefix(self) -> tuple[list[Step], State, tuple[Name, ...]]:
-        """Return the steps up to the start of the measurement, the state there, and the permanently down processes."""
-        origin = self.after.parent(self.ways.begin)
-        assert origin is not None
-        explorer, whole = self.of.explorer, self.of.model
-        path = [self.reached.words(item) for item in self.reached.path(origin)]
-        taken, last = follow_path(with_faulty_phase_bounds(whole), [self._make_matcher(words) for words in path])
-        wanted = self.after.words(self.ways.begin)
-        for gone in self.groups:
-            if is_asked(whole, self.claim, last, gone):
-                seed = crash_and_heal(whole, last, gone)
-                if explorer.canonicalise(explorer.encode(seed)) == wanted:
-                    return [item.step for item in taken], seed, gone
-        raise AssertionError("a seed state has no reachable predecessor")
 
-    def _make_matcher(self, words: Words) -> Callable[[State], bool]:
-        explorer = self.of.explorer
-        return lambda state: explorer.canonicalise(explorer.encode(state)) == words
+def _unroll_cycle(graph: Graph, state: State, cycle: Sequence[int]) -> tuple[list[Step], int]:
+    """Repeat a cycle until a concrete state recurs, and not only its symmetry orbit.
 
-    def _find_step(self, state: State, words: Words) -> tuple[Step, State]:
-        fits = self._make_matcher(words)
-        for successor in iter_stable_steps(self.of.model, state, Phase.LEFT):
-            if successor.state is not None and successor.beyond is None and fits(successor.state):
-                return successor.step, successor.state
-        raise EngineMismatchError("the reference semantics has no such step after faults stop")
-
-    def _unroll_cycle(self, state: State, round_: Sequence[int]) -> tuple[int, list[Step]]:
-        """Repeat a cycle until a concrete state recurs, and not only its symmetry orbit.
-
-        Return the number of steps before that state first occurs, and all the steps.
-        """
-        seen = {state: 0}
-        taken = list[Step]()
-        for _ in range(MAX_CYCLE_ROUNDS):
-            for number in round_:
-                step, state = self._find_step(state, self.after.words(number))
-                taken.append(step)
-            if state in seen:
-                return seen[state], taken
-            seen[state] = len(taken)
-        raise EngineMismatchError("an infinite run does not return to the start of its cycle")
+    Return all the steps, and the number of them since that state first occurred.
+    """
+    positions = {state: 0}
+    steps: list[Step] = []
+    for _ in range(MAX_CYCLE_ROUNDS):
+        one_round, state = _follow_path(graph, state, cycle)
+        steps += one_round
+        if state in positions:
+            return steps, len(steps) - positions[state]
+        positions[state] = len(steps)
+    raise EngineMismatchError("an infinite run does not return to the start of its cycle")
 
 
 def build_timed_trace(model: Model, before: Sequence[Step], gone: Sequence[Name], calm: Sequence[Step]) -> Trace:
     """Build the trace that takes the steps `before`, crashes the processes in `gone`, and takes the steps `calm`."""
-    start = state = take_initial_step(model).state
-    assert start is not None and state is not None
+    start = state = get_initial_state(model)
     taken: list[Successor] = []
-    for step in (*before, *_make_crash_steps(gone), *calm):
+    for step in (*before, *(Step(StepKind.CRASH, name) for name in gone), *calm):
         successor = next((s for s in list_successors(model, state) if s.step == step and s.state is not None), None)
         if successor is None or successor.state is None:
             if step.kind is StepKind.CRASH:
@@ -390,36 +360,3 @@ def extend_with_ticks(trace: Trace) -> Trace:
         taken.append(tick)
         state = tick.state
     return replace(trace, steps=tuple(taken))
-
-
-def _make_crash_steps(gone: Sequence[Name]) -> Iterator[Step]:
-    yield from (Step(StepKind.CRASH, name) for name in gone)
-
-
-# The reference engine ------------------------------------------------------------------------------------------------
-
-
-def _check_with_reference(
-    prepared: Model, claim: Property, groups: Sequence[tuple[Name, ...]], limits: Limits
-) -> BoundedResponseResult:
-    """Check the property with the reference semantics. The result has no trace."""
-    (timed,) = prepared.protocol.properties
-    assert prepared.protocol.clocks is not None
-    try:
-        result = reference.compute_worst_case_delay(prepared, timed, groups, watch_of(limits))
-    except SearchStoppedError as stop:
-        return BoundedResponseResult(claim, 0, stopped=stop.status, engine="python")
-    latest = None if result.ticks is None else result.ticks * prepared.protocol.clocks.timing.tick
-    bounds = tuple(sorted(result.bounds))
-    return BoundedResponseResult(
-        claim,
-        latest,
-        result.asked,
-        result.waiting,
-        result.states,
-        result.never,
-        result.cut,
-        bounds,
-        engine="python",
-        held_up=result.held_up,
-    )

@@ -10,13 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.liveness.fair_actions import replace_fair_actions_with_timers
-from oneleader.modelcheck.liveness.model_preparation import reads_leader_history
+from oneleader.modelcheck.liveness.model_preparation import allow_crashes, raise_caps, reads_leader_history
 from oneleader.modelcheck.semantics.model import Model, Name
 from oneleader.modelcheck.semantics.timed import with_time
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.protocol import Bound, Fault, FaultKind, Network, Property, PropertyKind, Protocol, Timing
+from oneleader.spec.protocol import Fault, FaultKind, Network, Property, PropertyKind, Protocol, Timing
 
 BOUND_INCREMENTS = (2, 6, 14)
 """The successive amounts by which variable bounds are raised after faults stop, while they block relevant steps."""
@@ -76,23 +75,21 @@ def build_timed_protocol(
     return replace(with_time(assumed, network, faults), timing=written.timing, written=written)
 
 
-def build_bounded_response_model(model: Model, claim: Property, more: int = BOUND_INCREMENTS[0]) -> Model:
-    """Return the model for `claim`, with variable bounds raised by `more`.
+def build_bounded_response_model(model: Model, claim: Property, raised_by: int = BOUND_INCREMENTS[0]) -> Model:
+    """Return the model for `claim`, with variable bounds raised by `raised_by`.
 
     Raise `SpecError` as `build_timed_protocol` does.
     """
-    faults = model.faults
-    if claim.quorum_of is not None and model.fault(FaultKind.CRASH) is None:
-        faults = (*faults, Fault(FaultKind.CRASH, 0))
+    faults = model.faults if claim.quorum_of is None else allow_crashes(model)
     protocol = build_timed_protocol(model.protocol, claim, model.network, faults, history=False)
     return replace(
         model,
         protocol=protocol,
-        caps=compute_caps(protocol, model.sizes, _raise_bounds(model, more)),
+        caps=raise_caps(model, raised_by, protocol),
         faults=faults,
         channel=model.channel + EXTRA_LINK_CAPACITY,
         only=None,
-        lower=compute_caps(protocol, model.sizes, _raise_bounds(model, 0)),
+        lower=raise_caps(model, 0, protocol),
         lower_channel=model.channel,
     )
 
@@ -103,11 +100,5 @@ def build_display_model(model: Model, claim: Property, gone: Sequence[Name]) -> 
     if gone:
         faults = (*(fault for fault in faults if fault.kind is not FaultKind.CRASH), Fault(FaultKind.CRASH))
     protocol = build_timed_protocol(model.protocol, claim, model.network, faults, history=True)
-    raised = compute_caps(protocol, model.sizes, _raise_bounds(model, BOUND_INCREMENTS[-1]))
+    raised = raise_caps(model, BOUND_INCREMENTS[-1], protocol)
     return replace(model, protocol=protocol, caps=raised, faults=faults, channel=DISPLAY_LINK_CAPACITY, only=None)
-
-
-def _raise_bounds(model: Model, more: int) -> tuple[Bound, ...]:
-    return tuple(
-        Bound(kind, variable, model.caps.variables[kind, variable] + more) for kind, variable in model.caps.declared
-    )

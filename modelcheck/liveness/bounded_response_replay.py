@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.liveness.bounded_response_outcome import describe_late_run
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
-from oneleader.modelcheck.liveness.phases import WRONG
-from oneleader.modelcheck.liveness.recovers import list_crash_groups
+from oneleader.modelcheck.liveness.phases import FAULT_STEPS
 from oneleader.modelcheck.liveness.reference_recovers import (
     are_survivors_running,
+    drop_undeliverable,
     holds,
-    is_asked,
-    without_what_goes_nowhere,
+    is_covered_state,
 )
+from oneleader.modelcheck.liveness.survivors import list_crash_groups
+from oneleader.modelcheck.liveness.violations import describe_late_run
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
 from oneleader.modelcheck.semantics.reference import advance_clocks, process_state
 from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.protocol import Property
 
 
-def replay_late(trace: Trace, claim: Property) -> Violation:
+def replay_bounded_response(trace: Trace, claim: Property) -> Violation:
     """Return the violation that a valid trace demonstrates, or raise `InvalidCounterexampleError` if it demonstrates
     none.
     """
@@ -28,7 +28,7 @@ def replay_late(trace: Trace, claim: Property) -> Violation:
         raise InvalidCounterexampleError("the trace does not record the step after which faults stop")
     gone = _find_down_processes(model, claim, trace.states[begin])
     for number, taken in enumerate(trace.steps[begin:], begin + 1):
-        if taken.step.kind in WRONG or taken.step.kind is StepKind.RECOVER:
+        if taken.step.kind in FAULT_STEPS or taken.step.kind is StepKind.RECOVER:
             raise InvalidCounterexampleError(
                 f"step {number} is a fault or a recovery, but the trace claims that faults stop after step {begin}"
             )
@@ -45,7 +45,7 @@ def replay_late(trace: Trace, claim: Property) -> Violation:
         if trace.loop is not None:
             return _validate_cycle(trace, claim, gone, trace.loop)
         if advance_clocks(model, trace.states[-1], clocks) == trace.states[-1]:
-            return describe_late_run(claim, None, gone, stands=True)
+            return describe_late_run(claim, None, gone, only_time_passes=True)
     assert claim.within is not None
     if latest <= claim.within:
         raise InvalidCounterexampleError(
@@ -63,7 +63,7 @@ def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[N
     gone = tuple(name for names in model.names for name in names if not process_state(model, state, name).up)
     if state.sides or not are_survivors_running(model, state, gone):
         raise InvalidCounterexampleError("a process is still paused or partitioned when faults are claimed to stop")
-    if set(gone) not in [set(group) for group in list_crash_groups(model, claim)[0]] or not is_asked(
+    if set(gone) not in [set(group) for group in list_crash_groups(model, claim)[0]] or not is_covered_state(
         model, claim, state, gone
     ):
         raise InvalidCounterexampleError(
@@ -74,7 +74,7 @@ def _find_down_processes(model: Model, claim: Property, state: State) -> tuple[N
 
 def _validate_cycle(trace: Trace, claim: Property, gone: tuple[Name, ...], loop: int) -> Violation:
     ends = (trace.states[at]._replace(led=frozenset()) for at in (loop, -1))
-    first, last = (without_what_goes_nowhere(trace.model, state) for state in ends)
+    first, last = (drop_undeliverable(trace.model, state) for state in ends)
     if trace.calm is None or loop < trace.calm or first != last:
         raise InvalidCounterexampleError("the cycle does not return to the state in which it starts")
     if not any(taken.step.kind is StepKind.TICK for taken in trace.steps[loop:]):

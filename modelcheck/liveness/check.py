@@ -3,32 +3,30 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
 from oneleader.modelcheck.checkpoint.result_cache import compute_cached, is_keeping
 from oneleader.modelcheck.checkpoint.serialization import digest
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
-from oneleader.modelcheck.liveness.leads_to_outcome import NOTHING, LeadsToResult
-from oneleader.modelcheck.liveness.model_preparation import prepare_model, select_leads_to_reductions
-from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError, report_graph_progress
-from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof, watch_of
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
+from oneleader.modelcheck.liveness.model_preparation import select_leads_to_reductions
+from oneleader.modelcheck.liveness.packed_graph import report_graph_progress
+from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    LivenessResult,
+    Reason,
+    RecoversResult,
+    StaysResult,
+)
 from oneleader.modelcheck.native.checkpoint import SUFFIX
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Property, PropertyKind
-
-Future = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult
 
 
 @immutable
@@ -36,7 +34,7 @@ class CheckpointSettings:
     """The `--resume` directory, and a callback for remarks about the checkpoints of undecided properties."""
 
     folder: Path
-    remarked: Callable[[str], None]
+    on_remark: Callable[[str], None]
 
 
 def check_liveness(
@@ -51,7 +49,7 @@ def check_liveness(
     prover: RecoveryProver | None = None,
     is_large: bool = False,
     has_short_searches: bool = False,
-) -> Iterator[Future]:
+) -> Iterator[LivenessResult]:
     """Check each selected liveness property in spec order, and yield its result.
 
     Checking stops after a violation or an interruption.
@@ -70,7 +68,7 @@ def check_liveness(
         has_short_searches: Whether a search probably takes a few seconds at most. One `leads_to` may then be checked
             out of order, during the proofs.
     """
-    known: dict[str, Future] = {}
+    known: dict[str, LivenessResult] = {}
     claims = liveness_properties(model)
 
     def prove_early(prover: RecoveryProver) -> None:
@@ -116,7 +114,7 @@ def check_liveness(
         if tape is not None and _is_decided(outcome):
             tape.unlink(missing_ok=True)
         elif tape is not None and keeping is not None and (remark := _describe_checkpoint(tape, failures)):
-            keeping.remarked(f"{claim.name}: {remark}")
+            keeping.on_remark(f"{claim.name}: {remark}")
         yield outcome
         if outcome.is_violated or outcome.stopped is Status.CANCELLED:
             return
@@ -142,16 +140,11 @@ def _can_use_second_process(limits: Limits) -> bool:
 
 
 def _has_open_question(result: RecoversResult) -> bool:
-    return (result.cut > 0 and not result.lost) or result.needs_old_messages is None
+    return result.reason is Reason.NO_PATH_WITHIN_BOUNDS or result.needs_old_messages is None
 
 
 def _is_plain_recovers(claim: Property) -> bool:
     return claim.kind is PropertyKind.RECOVERS and claim.within is None
-
-
-def limit_of(found: Future) -> Status | None:
-    """Return the limit that ended the search, or a later search with higher bounds."""
-    return found.stopped or (found.stopped_later if isinstance(found, BoundedResponseResult | StaysResult) else None)
 
 
 def _report_progress(watch: Watch, claim: Property, states: int, size: int) -> None:
@@ -164,13 +157,13 @@ def _describe_checkpoint(tape: Path, failures: list[str]) -> str:
     return f"a checkpoint of {tape.stat().st_size / 2**20:,.1f} MiB is saved in {tape}" if tape.exists() else ""
 
 
-def _is_decided(result: Future) -> bool:
+def _is_decided(result: LivenessResult) -> bool:
     return bool(result.holds) or (result.is_violated and result.trace is not None)
 
 
 def _check_property(
     model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool
-) -> Future:
+) -> LivenessResult:
     # These modules are imported late because NumPy is slow to import.
     if claim.kind is PropertyKind.RECOVERS and claim.within is not None:
         from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
@@ -186,45 +179,12 @@ def _check_property(
         return check_stays(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.RECOVERS:
         return check_recovers(model, claim, limits, reductions, native=native)
-    return check_leads_to_property(model, claim, limits, reductions, native=native)
+    from oneleader.modelcheck.liveness.leads_to import check_leads_to
+
+    return check_leads_to(model, claim, limits, select_leads_to_reductions(reductions), native=native)
 
 
-def _make_interrupted_result(claim: Property) -> Future:
-    if claim.kind is PropertyKind.RECOVERS and claim.within is not None:
-        return BoundedResponseResult(claim, 0, stopped=Status.CANCELLED)
+def _make_interrupted_result(claim: Property) -> LivenessResult:
     if claim.kind is PropertyKind.RECOVERS:
-        return RecoversResult(claim, 0, 0, 0, 0, 0, (), 0.0, True, False, stopped=Status.CANCELLED)
-    if claim.kind is PropertyKind.STAYS and claim.quorum_of is not None:
-        return StaysResult(claim, None, "", stopped=Status.CANCELLED)
-    return LeadsToResult(claim, NOTHING, None, "", stopped=Status.CANCELLED)
-
-
-def check_leads_to_property(
-    model: Model, claim: Property, limits: Limits, wanted: frozenset[str] = ALL, *, native: bool
-) -> LeadsToResult:
-    """Check a `leads_to` property natively if possible, and otherwise with the reference semantics."""
-    fairness = model.protocol.fairness or NOTHING
-    if native:
-        # NumPy is slow to import, and most specs have no such property.
-        from oneleader.modelcheck.liveness.leads_to import check_leads_to
-
-        try:
-            return check_leads_to(model, claim, limits, kept=select_leads_to_reductions(wanted))
-        except SearchStoppedError as stop:
-            return LeadsToResult(claim, fairness, None, "", engine="native", stopped=stop.status)
-        except MemoryError:
-            return LeadsToResult(claim, fairness, None, "", engine="native", stopped=Status.MEMORY)
-        except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
-            pass
-    from oneleader.modelcheck.liveness import reference_leads_to
-
-    start_time = time.monotonic()
-    more = 1 if fairness.calm else 0
-    try:
-        whole = reference_leads_to.build_state_graphs(prepare_model(model, claim, more), fairness, watch_of(limits))
-        answer, reason = reference_leads_to.decide_leads_to(whole, claim, fairness)
-    except SearchStoppedError as stop:
-        return LeadsToResult(claim, fairness, None, "", engine="python", stopped=stop.status)
-    bounds = tuple(sorted(whole.bounds)) if answer else ()
-    seconds = time.monotonic() - start_time
-    return LeadsToResult(claim, fairness, answer, reason, more=more, bounds=bounds, seconds=seconds, engine="python")
+        return (RecoversResult if claim.within is None else BoundedResponseResult)(claim, stopped=Status.CANCELLED)
+    return (StaysResult if claim.kind is PropertyKind.STAYS else LeadsToResult)(claim, stopped=Status.CANCELLED)

@@ -7,11 +7,11 @@ variables of its own process. If the property does not read such counters either
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.liveness.model_preparation import walk_property
-from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.semantics.model import Model, Name, Packet, State
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.spec.protocol import Read
 
@@ -29,7 +29,7 @@ def drop_links_to(state: State, down: Collection[Name]) -> State:
     return state._replace(links=frozenset(link for link in state.links if link.receiver not in down))
 
 
-def is_read(model: Model, epochs: Sequence[Epoch]) -> bool:
+def reads_counters(model: Model, epochs: Sequence[Epoch]) -> bool:
     """Return whether any property reads a normalized counter."""
     shifted = {name for epoch in epochs for _, name in epoch.variables}
     parts = (part for claim in model.protocol.properties for part in walk_property(model.protocol, claim))
@@ -38,7 +38,7 @@ def is_read(model: Model, epochs: Sequence[Epoch]) -> bool:
 
 def find_unread_processes(model: Model, epochs: Sequence[Epoch], states: Iterable[State]) -> frozenset[Name]:
     """Return the processes that are down in all of the states, or none if a property reads normalized counters."""
-    return frozenset() if is_read(model, epochs) else find_always_down(model, states)
+    return frozenset() if reads_counters(model, epochs) else find_always_down(model, states)
 
 
 def normalize_crashed_counters(model: Model, state: State, epochs: Sequence[Epoch], down: Collection[Name]) -> State:
@@ -60,3 +60,13 @@ def normalize_crashed_counters(model: Model, state: State, epochs: Sequence[Epoc
                 values = (*process.values[:at], held[0], *process.values[at + 1 :])
                 processes[index][name.number] = process._replace(values=values)
     return state._replace(processes=tuple(map(tuple, processes)))
+
+
+def iter_message_counters(packet: Packet, epoch: Epoch) -> Iterator[int]:
+    yield from (int(packet.arguments[at]) for message, at in epoch.arguments if message == packet.message)
+
+
+def iter_process_counters(model: Model, state: State, epoch: Epoch) -> Iterator[int]:
+    for kind, variable in epoch.variables:
+        for name in model.names[model.kind_index[kind]]:
+            yield int(process_state(model, state, name).values[model.variable_index[kind, variable]])

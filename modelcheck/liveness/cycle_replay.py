@@ -9,24 +9,25 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs, sum_offsets
 from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.crashed_counters import (
     drop_links_to,
+    iter_message_counters,
+    iter_process_counters,
     normalize_crashed_counters,
 )
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.fairness_strength import strength_of
-from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_of
-from oneleader.modelcheck.liveness.phases import WRONG, Phase
+from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_timeout_of
+from oneleader.modelcheck.liveness.model_preparation import raise_caps
+from oneleader.modelcheck.liveness.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.native.labels import Action, ActionKind, action_of, without_arguments
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, Step, StepKind, Successor
-from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors, process_state
+from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.fairness import Fairness, Strength
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Bound
 
 MAX_CYCLE_STEPS = 20_000
 """The maximum number of steps in all rounds of a cycle together."""
@@ -53,7 +54,7 @@ class CycleChecker:
     those of them whose counters nothing reads.
     """
 
-    whole: Model
+    model: Model
     fairness: Fairness
     epochs: tuple[Epoch, ...]
     rises: tuple[int, ...]
@@ -62,20 +63,16 @@ class CycleChecker:
 
     def with_room(self, rounds: int) -> CycleChecker:
         """Return a copy with bounds that this many rounds cannot reach."""
-        more = (rounds + 2) * max(self.rises, default=0) + sum_offsets(self.whole.protocol)
-        old = self.whole.caps
-        bounds = tuple(Bound(kind, name, old.variables[kind, name] + more) for kind, name in old.declared)
-        return replace(
-            self, whole=replace(self.whole, caps=compute_caps(self.whole.protocol, self.whole.sizes, bounds))
-        )
+        more = (rounds + 2) * max(self.rises, default=0) + sum_offsets(self.model.protocol)
+        return replace(self, model=replace(self.model, caps=raise_caps(self.model, more)))
 
     # Enabled steps
 
     def list_possible_steps(self, state: State) -> list[Successor]:
         """Return the steps of a state that may occur in the infinite part of the run."""
         if not self.fairness.calm:
-            return [successor for successor in list_successors(self.whole, state) if successor.failure is None]
-        every = reference.iter_stable_steps(self.whole, state, Phase.CALM)
+            return [successor for successor in list_successors(self.model, state) if successor.failure is None]
+        every = reference.iter_stable_steps(self.model, state, Phase.CALM)
         successors = [successor for successor in every if not self.is_unheard(state, successor)]
         if self.fairness.apart and any(
             action_of(successor.step).sort is ActionKind.DELIVER for successor in successors
@@ -88,22 +85,26 @@ class CycleChecker:
         if not self.fairness.apart:
             return set()
         may = self.list_possible_steps(state)
-        every = reference.iter_stable_steps(self.whole, state, Phase.CALM)
+        every = reference.iter_stable_steps(self.model, state, Phase.CALM)
         waiting = {
             action_of(successor.step) for successor in every if successor not in may and successor.state != state
         }
-        timers = find_independent_timers(self.whole.protocol)
-        return {action for action in waiting if is_of(timers, action)}
+        timers = find_independent_timers(self.model.protocol)
+        return {action for action in waiting if is_timeout_of(timers, action)}
 
-    def is_unheard(self, before: State, one: Successor) -> bool:
+    def is_unheard(self, before: State, successor: Successor) -> bool:
         """Return whether a step does nothing but send to processes that are permanently down."""
-        return one.state is not None and one.state != before and drop_links_to(one.state, self.gone) == before
+        return (
+            successor.state is not None
+            and successor.state != before
+            and drop_links_to(successor.state, self.gone) == before
+        )
 
-    def is_silent(self, before: State, one: Successor) -> bool:
+    def is_silent(self, before: State, successor: Successor) -> bool:
         """Return whether a step does nothing but add to the monotonic message set or send to crashed processes."""
-        if one.state is None or one.beyond is not None:
+        if successor.state is None or successor.beyond is not None:
             return False
-        return drop_links_to(one.state, self.gone)._replace(packets=before.packets) == before
+        return drop_links_to(successor.state, self.gone)._replace(packets=before.packets) == before
 
     def is_moving(self, packet: Packet | None) -> bool:
         """Return whether a message carries a counter that increases in each round."""
@@ -112,13 +113,13 @@ class CycleChecker:
             for epoch, increase in zip(self.epochs, self.rises, strict=True)
         )
 
-    def get_fairness(self, one: Successor) -> Strength | None:
-        return strength_of(self.whole, self.fairness, action_of(one.step))
+    def get_fairness(self, successor: Successor) -> Strength | None:
+        return strength_of(self.model, self.fairness, action_of(successor.step))
 
     def is_unchanged_by_time(self, state: State) -> bool:
         """Return whether the passing of time alone leaves the state unchanged."""
-        clocks = self.whole.protocol.clocks
-        return clocks is None or advance_clocks(self.whole, state, clocks) == state
+        clocks = self.model.protocol.clocks
+        return clocks is None or advance_clocks(self.model, state, clocks) == state
 
     # Finite runs
 
@@ -140,7 +141,7 @@ class CycleChecker:
             for successor in owed:
                 if not self.is_silent(state, successor):
                     raise InvalidCounterexampleError(
-                        f"the run cannot stop here: `{describe_step(self.whole, successor.step)}` is enabled, and "
+                        f"the run cannot stop here: `{describe_step(self.model, successor.step)}` is enabled, and "
                         "fairness requires it"
                     )
             assert owed[0].state is not None
@@ -160,9 +161,9 @@ class CycleChecker:
         count = 2
         for epoch, increase in zip(self.epochs, self.rises, strict=True):
             if increase:
-                greatest = max((n for packet in last.packets for n in _list_message_counters(packet, epoch)), default=0)
-                least = min(_list_process_counters(self.whole, first, epoch))
-                count = max(count, 2 + -(-(greatest + sum_offsets(self.whole.protocol) + 1 - least) // increase))
+                greatest = max((n for packet in last.packets for n in iter_message_counters(packet, epoch)), default=0)
+                least = min(iter_process_counters(self.model, first, epoch))
+                count = max(count, 2 + -(-(greatest + sum_offsets(self.model.protocol) + 1 - least) // increase))
         return count
 
     def check_can_repeat(self, pattern: Sequence[State], taken: Sequence[Step], rounds: int) -> None:
@@ -176,14 +177,16 @@ class CycleChecker:
             )
         # Insert silent steps until every fairness assumption is satisfied.
         added: set[Action] = set()
-        while more := self._missing(pattern, taken, rounds, added):
+        while more := self._find_required_actions(pattern, taken, rounds, added):
             if more <= added:
                 raise InvalidCounterexampleError(
                     "fairness requires a step that sends a message, and that message changes the run"
                 )
             added |= more
 
-    def _missing(self, pattern: Sequence[State], taken: Sequence[Step], rounds: int, added: set[Action]) -> set[Action]:
+    def _find_required_actions(
+        self, pattern: Sequence[State], taken: Sequence[Step], rounds: int, added: set[Action]
+    ) -> set[Action]:
         """Return the actions that fairness requires in addition to `taken` and `added`.
 
         The messages that added steps send are subject to fairness too, so they must age before the last round is
@@ -203,16 +206,16 @@ class CycleChecker:
 
     def _count_ageing_rounds(self, state: State) -> int:
         """Return the number of rounds after which any message that can be sent at this point of the cycle is stale."""
-        levelled_state = normalize_crashed_counters(self.whole, drop_links_to(state, self.gone), self.epochs, self.down)
-        offsets = sum_offsets(self.whole.protocol)
+        levelled_state = normalize_crashed_counters(self.model, drop_links_to(state, self.gone), self.epochs, self.down)
+        offsets = sum_offsets(self.model.protocol)
         counts = [0]
         for epoch, increase in zip(self.epochs, self.rises, strict=True):
             if increase:
-                held = list(_list_process_counters(self.whole, levelled_state, epoch))
+                held = list(iter_process_counters(self.model, levelled_state, epoch))
                 greatest = max(
                     [
                         max(held) + offsets,
-                        *(n for packet in state.packets for n in _list_message_counters(packet, epoch)),
+                        *(n for packet in state.packets for n in iter_message_counters(packet, epoch)),
                     ]
                 )
                 counts.append(1 + -(-(greatest + offsets + 1 - min(held)) // increase))
@@ -221,9 +224,9 @@ class CycleChecker:
     def _abstract_state(self, state: State, times: int) -> State | None:
         """Return the state without its message set, and with its counters raised by `times` rounds."""
         bare = normalize_crashed_counters(
-            self.whole, drop_links_to(state, self.gone)._replace(packets=frozenset()), self.epochs, self.down
+            self.model, drop_links_to(state, self.gone)._replace(packets=frozenset()), self.epochs, self.down
         )
-        return lower_epochs(self.whole, bare, self.epochs, [-increase * times for increase in self.rises])
+        return lower_epochs(self.model, bare, self.epochs, [-increase * times for increase in self.rises])
 
     def _run_rounds(
         self, pattern: Sequence[State], taken: Sequence[Step], rounds: int, added: set[Action]
@@ -245,7 +248,7 @@ class CycleChecker:
                 assert before is not None
                 path.append(self._take_step(before, wanted, self._abstract_state(after, number), is_last=is_last))
                 if is_last and self._is_sent_before(wanted, sent):
-                    description = describe_step(self.whole, wanted)
+                    description = describe_step(self.model, wanted)
                     raise InvalidCounterexampleError(
                         f"`{description}` cannot repeat forever, because the message is not sent again"
                     )
@@ -265,7 +268,7 @@ class CycleChecker:
     def _is_sent_before(self, step: Step, sent: set[Packet]) -> bool:
         """Return whether a step delivers a message that no round has sent, although each round needs a new one."""
         packet = step.packet
-        return self.whole.network.is_growing_set and self.is_moving(packet) and packet not in sent
+        return self.model.network.is_growing_set and self.is_moving(packet) and packet not in sent
 
     def _take_silent_steps(self, state: State, added: set[Action]) -> Iterator[Successor]:
         """Yield consecutive silent steps of the actions in `added`."""
@@ -295,7 +298,7 @@ class CycleChecker:
     def _take_step(self, state: State, wanted: Step, after: State | None, *, is_last: bool) -> Successor:
         every = [
             successor
-            for successor in list_successors(self.whole, state)
+            for successor in list_successors(self.model, state)
             if successor.step == wanted and successor.beyond is None
         ]
         fitting = [
@@ -303,12 +306,12 @@ class CycleChecker:
             for successor in every
             if successor.state is not None and self._abstract_state(successor.state, 0) == after
         ]
-        description = describe_step(self.whole, wanted)
+        description = describe_step(self.model, wanted)
         if not fitting:
             raise InvalidCounterexampleError(
                 f"`{description}` cannot be repeated, or leads to a different state when it is"
             )
-        if self.fairness.calm and wanted.kind in WRONG:
+        if self.fairness.calm and wanted.kind in FAULT_STEPS:
             raise InvalidCounterexampleError(
                 f"`{description}` repeats forever, but `eventually calm` assumes that faults stop"
             )
@@ -320,7 +323,7 @@ class CycleChecker:
             ]
             for successor in early:
                 if not self.is_silent(state, successor):
-                    overtaken = describe_step(self.whole, successor.step)
+                    overtaken = describe_step(self.model, successor.step)
                     raise InvalidCounterexampleError(
                         f"`{description}` happens before `{overtaken}`, which `timers apart` rules out"
                     )
@@ -344,14 +347,14 @@ class CycleChecker:
         for number, place in enumerate(places):
             for successor in place.possible:
                 packet = successor.step.packet
-                if self.is_moving(packet) and (not self.whole.network.is_growing_set or packet not in old):
+                if self.is_moving(packet) and (not self.model.network.is_growing_set or packet not in old):
                     continue  # a different message in each round, which eventually becomes stale
                 known = where.setdefault(action_of(successor.step), [])
                 if not known or known[-1][0] != number:
                     known.append((number, successor))
         neglected = set()
         for action, possible in where.items():
-            strength = strength_of(self.whole, self.fairness, action)
+            strength = strength_of(self.model, self.fairness, action)
             always = len(possible) + sum(action in place.waiting for place in places) == len(places)
             if strength is None or action in taken or (strength is Strength.WEAK and not always):
                 continue
@@ -360,7 +363,7 @@ class CycleChecker:
                 continue
             often = "continuously" if len(possible) == len(places) else "infinitely often"
             raise InvalidCounterexampleError(
-                f"the run is unfair: `{describe_step(self.whole, possible[0][1].step)}` is enabled {often}, "
+                f"the run is unfair: `{describe_step(self.model, possible[0][1].step)}` is enabled {often}, "
                 "but the cycle never takes it"
             )
         return neglected
@@ -372,13 +375,3 @@ class _EarlyTimeoutError(Exception):
     def __init__(self, actions: set[Action]) -> None:
         super().__init__()
         self.actions = actions
-
-
-def _list_message_counters(packet: Packet, epoch: Epoch) -> Iterator[int]:
-    yield from (int(packet.arguments[at]) for message, at in epoch.arguments if message == packet.message)
-
-
-def _list_process_counters(model: Model, state: State, epoch: Epoch) -> Iterator[int]:
-    for kind, variable in epoch.variables:
-        for name in model.names[model.kind_index[kind]]:
-            yield int(process_state(model, state, name).values[model.variable_index[kind, variable]])

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, try_proof
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
+from oneleader.modelcheck.liveness.results import RecoversResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import Property
 

@@ -16,6 +16,7 @@ from oneleader.modelcheck.liveness.model_preparation import prepare_election_mod
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
     Graph,
+    build_process_mask,
     compile_with_goals,
     compute_liveness_reductions,
     open_graph,
@@ -37,19 +38,19 @@ class Elections:
     """The reachable states of a model, for queries about elections. It is valid only inside `explore_elections`.
 
     States are reduced by symmetry, so each represents all its permutations. To ask about a group of processes, call
-    `compute_flags` for every group that it can be permuted to. `looked_at` counts the states explored by all queries so
-    far.
+    `compute_flags` for every group that it can be permuted to. `explored_states` counts the states explored by all
+    queries so far.
     """
 
-    of: CompiledModel
+    compiled: CompiledModel
     reached: Graph
     limits: Limits
-    looked_at: int = 0
-    _known: dict[int, NDArray[np.uint8]] = field(default_factory=dict)
+    explored_states: int = 0
+    _flags_by_down: dict[tuple[Name, ...], NDArray[np.uint8]] = field(default_factory=dict)
 
     @property
     def model(self) -> Model:
-        return self.of.model
+        return self.compiled.model
 
     @property
     def states(self) -> int:
@@ -59,35 +60,34 @@ class Elections:
     def compute_flags(self, side: frozenset[Name]) -> NDArray[np.uint8]:
         """Return the bits for each state, with all other processes down and their messages lost.
 
-        Raises Stopped and MemoryError."""
-        everyone = [name for names in self.model.names for name in names]
-        gone = sum(1 << number for number, name in enumerate(everyone) if name not in side)
-        if gone not in self._known:
-            self._known[gone] = self._compute_flags(gone, Phase.CUT_OFF)
-        return self._known[gone]
+        This can raise `SearchStoppedError` or `MemoryError`."""
+        down = tuple(name for names in self.model.names for name in names if name not in side)
+        if down not in self._flags_by_down:
+            self._flags_by_down[down] = self._compute_flags(down, Phase.CUT_OFF)
+        return self._flags_by_down[down]
 
-    def _compute_flags(self, gone: int, phase: Phase) -> NDArray[np.uint8]:
-        with open_graph(self.of, self.limits) as after:
+    def _compute_flags(self, gone: tuple[Name, ...], phase: Phase) -> NDArray[np.uint8]:
+        with open_graph(self.compiled, self.limits) as after:
             after.seed(self.reached, (gone,), phase)
             after.recover(phase)
-            self.looked_at += len(after)
+            self.explored_states += len(after)
             bits = read_recovery_flags(after)
             flags = np.zeros(len(bits), np.uint8)
             flags[(bits & 1) > 0] |= ELECTS
             flags[((bits & 2) > 0) & ((bits & 1) == 0)] |= CUT
             flags[evaluate_goal(after, 1)] |= IN_OFFICE
-            return flags[map_seeds(after, self.reached, gone, phase)]
+            return flags[map_seeds(after, self.reached, build_process_mask(self.model, gone), phase)]
 
 
 @contextmanager
-def explore_elections(model: Model, more: int, limits: Limits) -> Iterator[Elections]:
+def explore_elections(model: Model, raised_by: int, limits: Limits) -> Iterator[Elections]:
     """Explore all reachable states, and yield an object that answers queries about them.
 
-    The queries may exceed the model's bounds by `more`. This can raise `UnsupportedModelError`,
-    `CompilerNotFoundError`, `CompilationError`, `Stopped`, `NumberOverflowError` or `MemoryError`.
+    The queries may exceed the model's bounds by `raised_by`. This can raise `UnsupportedModelError`,
+    `CompilerNotFoundError`, `CompilationError`, `SearchStoppedError`, `NumberOverflowError` or `MemoryError`.
     """
-    whole = prepare_election_model(model, more)
-    of = compile_with_goals(whole, Goals(elects=True), compute_liveness_reductions(whole, ALL, limits))
-    with open_graph(of, limits) as reached:
+    prepared = prepare_election_model(model, raised_by)
+    compiled = compile_with_goals(prepared, Goals(elects=True), compute_liveness_reductions(prepared, ALL, limits))
+    with open_graph(compiled, limits) as reached:
         reached.add_reachable_states()
-        yield Elections(of, reached, limits)
+        yield Elections(compiled, reached, limits)

@@ -24,7 +24,7 @@ def find_independent_timers(protocol: Protocol) -> frozenset[tuple[str, str]]:
     return frozenset((kind.name, timer.name) for kind in protocol.kinds for timer in kind.timers) - shared
 
 
-def is_of(timers: frozenset[tuple[str, str]], action: Action) -> bool:
+def is_timeout_of(timers: frozenset[tuple[str, str]], action: Action) -> bool:
     """Return whether an action is a timeout of one of the timers."""
     return (
         action.sort is ActionKind.TIMEOUT

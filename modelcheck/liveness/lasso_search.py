@@ -25,65 +25,69 @@ class GraphSearchResult:
 
     Attributes:
         lasso: A fair run that violates the property.
-        cut: Whether a potential counterexample exceeds a bound.
-        begins: Whether the premise holds in any state.
-        fair: Whether any run is fair.
-        held_up: Whether a timelock can occur before the goal holds.
-        stopped: Whether any step before the goal exceeds a bound, relevant or not.
-        blocked: If `cut` is true, a state and the action that a bound blocks there.
+        has_premise: Whether the premise holds in any state.
+        has_fair_run: Whether any run is fair.
+        has_timelock: Whether a timelock can occur before the goal holds.
+        reaches_bound: Whether any step before the goal exceeds a bound, relevant or not.
+        blocked: A state of a potential counterexample and the action that a bound blocks there, if there is one.
     """
 
     lasso: Lasso | None
-    cut: bool
-    begins: bool
-    fair: bool
-    held_up: bool = False
-    stopped: bool = False
+    has_premise: bool
+    has_fair_run: bool
+    has_timelock: bool = False
+    reaches_bound: bool = False
     blocked: tuple[int, int] | None = None
 
 
 def find_fair_lasso(
     edges: Edges,
     faulty: Edges | None,
-    first: Flags,
-    then: Flags,
+    premise: Flags,
+    goal: Flags,
     promises: FairnessSets,
     expanded: Flags | None = None,
     forced: frozenset[int] = frozenset(),
-    short: Flags | None = None,
+    at_bound: Flags | None = None,
 ) -> GraphSearchResult:
     """Search for a fair lasso that starts where the premise holds and never reaches the goal.
 
     Args:
         edges: The steps that may repeat forever.
         faulty: The steps before faults stop, if they differ from `edges`.
-        first: The states in which the premise holds.
-        then: The states in which the goal holds.
+        premise: The states in which the premise holds.
+        goal: The states in which the goal holds.
         promises: The fairness assumptions.
         expanded: The states whose steps are known. By default, all are.
         forced: The actions that time waits for.
-        short: The states in which a blocking bound is relevant. By default, it is relevant in all.
+        at_bound: The states in which a blocking bound is relevant. By default, it is relevant in all.
     """
-    sources = first & ~then
-    before = sources if faulty is None else find_reachable(faulty, sources, ~then)
-    pending = find_reachable(edges, before, ~then)
+    sources = premise & ~goal
+    before = sources if faulty is None else find_reachable(faulty, sources, ~goal)
+    pending = find_reachable(edges, before, ~goal)
     for members in iter_fair_sets(edges, pending if expanded is None else pending & expanded, promises):
-        way = find_stem(edges if faulty is None else _concatenate_edges(faulty, edges), sources, ~then, members)
-        return GraphSearchResult(
-            Lasso(tuple(way), tuple(find_fair_cycle(edges, members, promises, way[-1]))), False, True, True
-        )
+        stem = find_stem(edges if faulty is None else _concatenate_edges(faulty, edges), sources, ~goal, members)
+        cycle = find_fair_cycle(edges, members, promises, stem[-1])
+        return GraphSearchResult(Lasso(tuple(stem), tuple(cycle)), has_premise=True, has_fair_run=True)
     lasting = pending & ~_find_pending_recoveries(edges, promises)
-    at_bound = lasting if short is None else lasting & short
-    is_blocked = at_bound[edges.origin] & (edges.target == BEYOND)
+    may_block = lasting if at_bound is None else lasting & at_bound
+    is_blocked = may_block[edges.origin] & (edges.target == BEYOND)
     everything = np.ones(edges.count, np.bool_)
     fair = next(iter_fair_sets(edges, everything, promises), None) is not None
-    held = np.zeros(edges.count, np.bool_)
+    timelocked = np.zeros(edges.count, np.bool_)
     if promises.tick is not None:
-        held = find_timelocked_states(edges, lasting, then, promises.tick, forced)
-        is_blocked |= held[edges.origin] & (edges.target == BEYOND)  # the timelock is caused by a bound
-    passed = bool((pending[edges.origin] & (edges.target == BEYOND)).any())
+        timelocked = find_timelocked_states(edges, lasting, goal, promises.tick, forced)
+        is_blocked |= timelocked[edges.origin] & (edges.target == BEYOND)  # the timelock is caused by a bound
+    reaches_bound = bool((pending[edges.origin] & (edges.target == BEYOND)).any())
     blocked = next(((int(edges.origin[at]), int(edges.action[at])) for at in np.flatnonzero(is_blocked)), None)
-    return GraphSearchResult(None, blocked is not None, bool(first.any()), fair, bool(held.any()), passed, blocked)
+    return GraphSearchResult(
+        lasso=None,
+        has_premise=bool(premise.any()),
+        has_fair_run=fair,
+        has_timelock=bool(timelocked.any()),
+        reaches_bound=reaches_bound,
+        blocked=blocked,
+    )
 
 
 def _find_pending_recoveries(edges: Edges, promises: FairnessSets) -> Flags:

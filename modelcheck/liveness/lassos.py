@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs
 from oneleader.modelcheck.liveness.bounded_response_model import DISPLAY_LINK_CAPACITY
 from oneleader.modelcheck.liveness.crashed_counters import find_always_down, normalize_crashed_counters
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state
 from oneleader.modelcheck.liveness.packed_graph import CompiledModel, Graph
-from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds, without_what_goes_nowhere
-from oneleader.modelcheck.native.engine import Explorer
-from oneleader.modelcheck.native.labels import action_of, list_actions, without_arguments
-from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError, follow_path
+from oneleader.modelcheck.liveness.reference_recovers import drop_undeliverable
+from oneleader.modelcheck.native.labels import action_of, without_arguments
+from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
 from oneleader.modelcheck.semantics.renaming import (
@@ -34,21 +34,21 @@ class Lasso:
     The cycle is empty if the run stops.
     """
 
-    way: tuple[int, ...]
-    walk: tuple[tuple[int, int], ...]
+    stem: tuple[int, ...]
+    cycle: tuple[tuple[int, int], ...]
 
 
 @immutable
 class Run:
-    """A run of the prepared model `whole`, in which faults stop after `begun` steps.
+    """A run of the prepared model `prepared`, in which faults stop after `stabilizes_after` steps.
 
     `model` is the checked model, with bounds high enough for the run.
     """
 
     model: Model
-    whole: Model
-    taken: list[Successor]
-    begun: int
+    prepared: Model
+    steps: list[Successor]
+    stabilizes_after: int
 
 
 @immutable
@@ -62,7 +62,7 @@ class RunBuilder:
     """
 
     model: Model
-    of: CompiledModel
+    compiled: CompiledModel
     reached: Graph
     states: Graph
     seeds: int
@@ -71,52 +71,53 @@ class RunBuilder:
 
     def run(self, lasso: Lasso) -> Run:
         """Return the run from the initial state through the lasso, with one pass of the cycle."""
-        model, whole = self.model, self.of.model
-        back = [lasso.way[0]]
+        model, prepared = self.model, self.compiled.model
+        back = [lasso.stem[0]]
         while back[-1] >= self.seeds and (parent := self.states.parent(back[-1])) is not None:
             back.append(parent)
         first = back[-1]
-        numbers = [*reversed(back), *lasso.way[1:], *(state for _, state in lasso.walk)]
+        numbers = [*reversed(back), *lasso.stem[1:], *(state for _, state in lasso.cycle)]
         actions: list[int | None] = [
-            *([None] * (len(numbers) - 1 - len(lasso.walk))),
-            *(item for item, _ in lasso.walk),
+            *([None] * (len(numbers) - 1 - len(lasso.cycle))),
+            *(item for item, _ in lasso.cycle),
         ]
         # A counter may grow with every step, so the bounds must cover the length of the run.
         origin = self.states.parent(first) if self.seeds else None
         before = self.reached.path(origin) if origin is not None else ()
-        top = len(before) + len(numbers) + max(whole.caps.variables.values(), default=0) + 1
+        top = len(before) + len(numbers) + max(prepared.caps.variables.values(), default=0) + 1
         bounds = tuple(Bound(kind, name, top) for kind, name in model.caps.declared)
-        if self.of.explorer.reductions.epochs:
-            model = replace(model, caps=compute_caps(model.protocol, model.sizes, bounds), channel=whole.channel)
-            whole = replace(whole, caps=compute_caps(whole.protocol, whole.sizes, bounds), lower=None, lower_channel=0)
+        if self.compiled.epochs:
+            model = replace(model, caps=compute_caps(model.protocol, model.sizes, bounds), channel=prepared.channel)
+            prepared = replace(
+                prepared, caps=compute_caps(prepared.protocol, prepared.sizes, bounds), lower=None, lower_channel=0
+            )
         else:
-            model = replace(model, caps=whole.caps, channel=whole.channel)
-            whole = replace(whole, lower=None, lower_channel=0)
+            model = replace(model, caps=prepared.caps, channel=prepared.channel)
+            prepared = replace(prepared, lower=None, lower_channel=0)
         if self.leaving:
-            model, whole = (replace(item, channel=max(item.channel, DISPLAY_LINK_CAPACITY)) for item in (model, whole))
-        taken, state, to = self._build_prefix(before, first)
-        model, whole = permute_given_values(model, to), permute_given_values(whole, to)
+            model, prepared = (
+                replace(item, channel=max(item.channel, DISPLAY_LINK_CAPACITY)) for item in (model, prepared)
+            )
+        taken, state, to = self._build_prefix(origin, first)
+        model, prepared = permute_given_values(model, to), permute_given_values(prepared, to)
         begun = len(taken)
-        taken += self._build_suffix(whole, state, [self.states.words(number) for number in numbers], actions)
-        return Run(model, whole, taken, begun)
+        taken += self._build_suffix(prepared, state, [self.states.words(number) for number in numbers], actions)
+        return Run(model, prepared, taken, begun)
 
-    def _build_prefix(self, numbers: Sequence[int], first: int) -> tuple[list[Successor], State, Renaming]:
+    def _build_prefix(self, origin: int | None, first: int) -> tuple[list[Successor], State, Renaming]:
         """Return the steps before faults stop, the state that they lead to, and the permutation that was applied.
 
-        The processes are permuted so that the steps end exactly in the state `first`.
+        The steps lead to the state `origin` of `reached`, if there is one. The processes are permuted so
+        that the steps end exactly in the state `first`.
         """
-        explorer = self.of.explorer
-        if not numbers:
-            start = explorer.emitted.start.state
-            assert start is not None
-            return [], start, list_permutations(self.of.model)[0]
-        path = [make_state_matcher(self.reached, explorer, self.reached.words(number)) for number in numbers]
-        taken, last = follow_path(with_faulty_phase_bounds(self.of.model), path)
-        wanted = self.states.words(first)
-        for to in list_permutations(self.of.model):
-            state = permute_state(self.of.model, last, to)
-            if self.states.canonicalise(explorer.encode(state)) == wanted:
-                return [permute_successor(self.of.model, step, to) for step in taken], state, to
+        if origin is None:
+            return [], get_initial_state(self.compiled.model), list_permutations(self.compiled.model)[0]
+        taken, last = self.reached.reconstruct_run(origin)
+        is_first = self.states.matcher(self.states.words(first))
+        for to in list_permutations(self.compiled.model):
+            state = permute_state(self.compiled.model, last, to)
+            if is_first(state):
+                return [permute_successor(self.compiled.model, step, to) for step in taken], state, to
         raise EngineMismatchError("no permutation of a state matches its canonical form")
 
     def _build_suffix(
@@ -126,9 +127,9 @@ class RunBuilder:
 
         `offsets` tracks how far each epoch's counters are ahead of those in the packed states.
         """
-        explorer, epochs = self.of.explorer, self.of.explorer.reductions.epochs
-        named = [without_arguments(action) for action in list_actions(explorer.emitted.layout)]
-        offsets = [_measure_offset(self.of.model, state, explorer.decode(path[0]), epoch) for epoch in epochs]
+        explorer, epochs = self.compiled.explorer, self.compiled.epochs
+        named = [without_arguments(action) for action in self.compiled.actions]
+        offsets = [_measure_offset(self.compiled.model, state, explorer.decode(path[0]), epoch) for epoch in epochs]
         taken = []
         for number, (words, action) in enumerate(zip(path[1:], actions, strict=True), 1):
             for successor in list_successors(prepared, state):
@@ -137,11 +138,13 @@ class RunBuilder:
                     continue
                 if action is not None and without_arguments(action_of(successor.step)) != named[action]:
                     continue
-                lower = lower_epochs(self.of.model, self._normalize(after), epochs, offsets)
+                lower = lower_epochs(self.compiled.model, self._normalize(after), epochs, offsets)
                 if lower is not None and self.states.canonicalise(explorer.encode(lower)) == words:
                     state = after
                     taken.append(successor)
-                    offsets = [_measure_offset(self.of.model, after, explorer.decode(words), epoch) for epoch in epochs]
+                    offsets = [
+                        _measure_offset(self.compiled.model, after, explorer.decode(words), epoch) for epoch in epochs
+                    ]
                     break
             else:
                 raise EngineMismatchError(f"the reference semantics has no such step {number}")
@@ -149,13 +152,11 @@ class RunBuilder:
 
     def _normalize(self, state: State) -> State:
         """Return the state without the parts that are irrelevant if the processes that are down stay down."""
-        model = self.of.model
+        model = self.compiled.model
         if self.leaving:
-            state = without_what_goes_nowhere(model, state)
+            state = drop_undeliverable(model, state)
         if self.levelling:
-            state = normalize_crashed_counters(
-                model, state, self.of.explorer.reductions.epochs, find_always_down(model, [state])
-            )
+            state = normalize_crashed_counters(model, state, self.compiled.epochs, find_always_down(model, [state]))
         return state
 
 
@@ -168,7 +169,3 @@ def _measure_offset(model: Model, state: State, packed: State, epoch: Epoch) -> 
         for process, other in zip(*(item.processes[model.kind_index[kind]] for item in (state, packed)), strict=True)
     ]
     return next((by for up, by in places if up), places[0][1])
-
-
-def make_state_matcher(reached: Graph, explorer: Explorer, words: tuple[int, ...]) -> Callable[[State], bool]:
-    return lambda state: reached.canonicalise(explorer.encode(state)) == words

@@ -8,12 +8,14 @@ about what the remaining processes can do.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES, REBASED, SYMMETRY
-from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.model import Model, Name, State
+from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.spec.instance import Caps
 from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Apply, Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
 
@@ -30,29 +32,18 @@ def select_leads_to_reductions(wanted: frozenset[str]) -> frozenset[str]:
     return LEADS_TO_REDUCTIONS & (wanted | {REBASED})
 
 
-def prepare_model(model: Model, claim: Property, more: int, *, may_be_down: bool = False) -> Model:
-    """Return the model for a property. After faults stop, each bound that the check declares is raised by `more`."""
+def prepare_model(model: Model, claim: Property, raised_by: int, *, may_be_down: bool = False) -> Model:
+    """Return the model for a property. After faults stop, each bound that the check declares is `raised_by` higher."""
     leader = model.protocol.leader if reads_leader_history(model.protocol, claim) else None
     protocol = replace(model.protocol, properties=(claim,), leader=leader)
-    bounds = tuple(
-        Bound(kind, variable, model.caps.variables[kind, variable] + more) for kind, variable in model.caps.declared
-    )
-    faults = model.faults
-    if may_be_down and model.fault(FaultKind.CRASH) is None:
-        faults = (*faults, Fault(FaultKind.CRASH, 0))
-    raised = compute_caps(protocol, model.sizes, bounds)
-    clocks = protocol.clocks
     # With a maximum delay, the messages on a full link are delivered first, unless both directions are full.
-    room = (
-        EXTRA_LINK_CAPACITY
-        if more and clocks is not None and clocks.delay is not None and claim.then is not None
-        else 0
-    )
+    has_delay = protocol.clocks is not None and protocol.clocks.delay is not None
+    room = EXTRA_LINK_CAPACITY if raised_by and has_delay and claim.then is not None else 0
     return replace(
         model,
         protocol=protocol,
-        caps=raised,
-        faults=faults,
+        caps=raise_caps(model, raised_by, protocol),
+        faults=allow_crashes(model) if may_be_down else model.faults,
         only=None,
         lower=model.caps,
         channel=model.channel + room,
@@ -60,27 +51,22 @@ def prepare_model(model: Model, claim: Property, more: int, *, may_be_down: bool
     )
 
 
-def prepare_leads_to_model(model: Model, claim: Property, more: int = 1) -> Model:
-    """Return the model in which a `leads_to` is checked. Bounds are raised only if faults eventually stop."""
-    fairness = model.protocol.fairness
-    return prepare_model(model, claim, more if fairness is not None and fairness.calm else 0)
+def get_leads_to_increment(model: Model) -> int:
+    """Return the amount by which a `leads_to` raises the bounds. It does so only if faults eventually stop."""
+    return int(model.protocol.fairness is not None and model.protocol.fairness.calm)
 
 
-def prepare_election_model(model: Model, more: int) -> Model:
+def prepare_election_model(model: Model, raised_by: int) -> Model:
     """Return the model for queries about elections. It keeps the leader history and raises link bounds too."""
     protocol = replace(model.protocol, properties=())
-    bounds = tuple(
-        Bound(kind, variable, model.caps.variables[kind, variable] + more) for kind, variable in model.caps.declared
-    )
-    crash = () if model.fault(FaultKind.CRASH) is not None else (Fault(FaultKind.CRASH, 0),)
     return replace(
         model,
         protocol=protocol,
-        caps=compute_caps(protocol, model.sizes, bounds),
-        faults=(*model.faults, *crash),
+        caps=raise_caps(model, raised_by, protocol),
+        faults=allow_crashes(model),
         only=None,
         lower=model.caps,
-        channel=model.channel + more,
+        channel=model.channel + raised_by,
         lower_channel=model.channel,
     )
 
@@ -99,3 +85,31 @@ def walk_property(protocol: Protocol, claim: Property) -> Iterator[object]:
             if isinstance(part, Apply) and part.definition not in seen:
                 seen.add(part.definition)
                 waiting.append(protocol.definition(part.definition).body)
+
+
+def raise_caps(model: Model, amount: int, protocol: Protocol | None = None) -> Caps:
+    """Return the model's caps with each declared bound raised by `amount`, for its own protocol or a derived one."""
+    caps = model.caps
+    bounds = tuple(Bound(kind, name, caps.variables[kind, name] + amount) for kind, name in caps.declared)
+    return compute_caps(protocol or model.protocol, model.sizes, bounds)
+
+
+def allow_crashes(model: Model) -> tuple[Fault, ...]:
+    """Return the model's faults, with a crash that never occurs if it has none, so that a process can be down."""
+    return model.faults if model.fault(FaultKind.CRASH) else (*model.faults, Fault(FaultKind.CRASH, 0))
+
+
+def list_subjects(model: Model, claim: Property) -> Sequence[Name | None]:
+    """Return the processes that a property is about, or only None if it is a closed expression."""
+    return (None,) if claim.about is None else model.names[model.kind_index[claim.about]]
+
+
+def get_initial_state(model: Model) -> State:
+    """Return the initial state of a model that has been checked, so that `on start` cannot fail."""
+    state = take_initial_step(model).state
+    assert state is not None
+    return state
+
+
+def is_channel_bound(bound: str) -> bool:
+    return bound.startswith("channel <= ")

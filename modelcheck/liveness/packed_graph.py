@@ -11,18 +11,26 @@ from dataclasses import field
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
+from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.checkpoint import attach, is_taped
-from oneleader.modelcheck.liveness.model_preparation import prepare_leads_to_model, select_leads_to_reductions
+from oneleader.modelcheck.liveness.model_preparation import (
+    get_leads_to_increment,
+    is_channel_bound,
+    prepare_model,
+    select_leads_to_reductions,
+)
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
+from oneleader.modelcheck.liveness.reference_recovers import with_faulty_phase_bounds
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
+from oneleader.modelcheck.native.labels import Action, list_actions
 from oneleader.modelcheck.native.precompile import prepare, take_prepared
 from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_specialized
-from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.native.trace_reconstruction import follow_path
+from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property, Protocol
 
@@ -60,18 +68,18 @@ class Recovery:
     """The result of `Graph.recover`.
 
     Attributes:
-        good: The number of states from which a goal is reachable.
-        lost: The number of states from which it is not.
-        cut: The number of states from which none was found, but a bound blocked a step.
-        first_lost: The index of the first lost state.
-        first_cut: The index of the first cut state.
+        recoverable: The number of states from which a goal is reachable.
+        dead_ends: The number of states from which it is not.
+        blocked: The number of states from which none was found, but a bound blocked a step.
+        first_dead_end: The index of the first lost state.
+        first_blocked: The index of the first cut state.
     """
 
-    good: int
-    lost: int
-    cut: int
-    first_lost: int | None
-    first_cut: int | None
+    recoverable: int
+    dead_ends: int
+    blocked: int
+    first_dead_end: int | None
+    first_blocked: int | None
 
 
 class SearchStoppedError(Exception):
@@ -96,6 +104,22 @@ class CompiledModel:
     def core(self) -> ctypes.CDLL:
         return self.explorer.core
 
+    @property
+    def epochs(self) -> tuple[Epoch, ...]:
+        return self.explorer.reductions.epochs
+
+    @property
+    def actions(self) -> Sequence[Action]:
+        """The actions, in the order of the indices that label edges."""
+        return list_actions(self.explorer.emitted.layout)
+
+    @property
+    def channel_bounds(self) -> int:
+        """The bit mask of the bounds on channels."""
+        return sum(
+            1 << index for index, name in enumerate(self.explorer.emitted.bounds.names) if is_channel_bound(name)
+        )
+
     def bounds(self, flags: int) -> frozenset[str]:
         return frozenset(name for i, name in enumerate(self.explorer.emitted.bounds.names) if flags >> i & 1)
 
@@ -113,7 +137,7 @@ def precompile_leads_to(model: Model, claim: Property, wanted: frozenset[str]) -
 
     Raises CompilerNotFoundError or UnsupportedModelError.
     """
-    prepared = prepare_leads_to_model(model, claim)
+    prepared = prepare_model(model, claim, get_leads_to_increment(model))
     request = prepared, select_leads_to_reductions(wanted), 0.0
     reductions = prepare(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
     precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program)
@@ -154,7 +178,10 @@ def compile_with_goals(
     library.graph_future.argtypes = [c_void_p, c_uint32, ctypes.c_int, words]
     library.graph_canonical.argtypes, library.graph_canonical.restype = [c_void_p, words, words], None
     library.graph_steps_of_all.argtypes = [c_void_p, ctypes.c_int, ctypes.c_int, ctypes.c_int, c_uint64]
-    library.graph_edges.argtypes = [c_void_p, *(POINTER(POINTER(of)) for of in (c_uint32, c_uint32, c_uint32))]
+    library.graph_edges.argtypes = [
+        c_void_p,
+        *(POINTER(POINTER(compiled)) for compiled in (c_uint32, c_uint32, c_uint32)),
+    ]
     library.graph_edges.restype = c_uint64
     library.graph_all_holding.argtypes = [c_void_p, c_uint32, c_int64, POINTER(c_uint8)]
     library.graph_all_holding.restype = None
@@ -167,38 +194,38 @@ def compile_with_goals(
 class Graph:
     """A state graph whose states are indexed in order of discovery. It is valid only inside `open_graph`."""
 
-    of: CompiledModel
+    compiled: CompiledModel
     handle: c_void_p = field(repr=False)
 
     def __len__(self) -> int:
-        return int(self.of.core.graph_count(self.handle))
+        return int(self.compiled.core.graph_count(self.handle))
 
     @property
     def steps(self) -> int:
-        return int(self.of.core.graph_steps(self.handle))
+        return int(self.compiled.core.graph_steps(self.handle))
 
     @property
     def bytes(self) -> int:
-        return int(self.of.core.graph_bytes(self.handle))
+        return int(self.compiled.core.graph_bytes(self.handle))
 
     @property
     def bounds(self) -> frozenset[str]:
         """The bounds that blocked steps."""
-        return self.of.bounds(self.of.core.graph_bounds(self.handle))
+        return self.compiled.bounds(self.compiled.core.graph_bounds(self.handle))
 
     def words(self, number: int) -> Words:
-        out = (c_uint64 * self.of.explorer.emitted.layout.words)()
-        self.of.core.graph_state(self.handle, number, out)
+        out = (c_uint64 * self.compiled.explorer.emitted.layout.words)()
+        self.compiled.core.graph_state(self.handle, number, out)
         return tuple(out)
 
     def parent(self, number: int) -> int | None:
         """Return the state from which a state was first reached. For a seed, it is a state of the other graph."""
-        parent = int(self.of.core.graph_parent(self.handle, number))
+        parent = int(self.compiled.core.graph_parent(self.handle, number))
         return None if parent == NO_STATE else parent
 
     def find(self, words: Words) -> int | None:
         """Return the index of a canonical state, or None if the graph does not contain it."""
-        number = int(self.of.core.graph_find(self.handle, (c_uint64 * len(words))(*words)))
+        number = int(self.compiled.core.graph_find(self.handle, (c_uint64 * len(words))(*words)))
         return None if number == NO_STATE else number
 
     def path(self, number: int) -> tuple[int, ...]:
@@ -213,20 +240,21 @@ class Graph:
 
         This can raise `SearchStoppedError` or `NumberOverflowError`.
         """
-        self.run(lambda: self.of.core.graph_reach(self.handle))
+        self.run(lambda: self.compiled.core.graph_reach(self.handle))
 
-    def seed(self, others: Graph, masks: Sequence[int] = (0,), phase: Phase = Phase.CALM) -> None:
-        """Add each state of another graph, once for each mask of permanently down processes.
+    def seed(self, others: Graph, groups: Sequence[Sequence[Name]] = ((),), phase: Phase = Phase.CALM) -> None:
+        """Add each state of another graph, once for each group of permanently down processes.
 
         This can raise `SearchStoppedError`.
         """
+        masks = [build_process_mask(self.compiled.model, group) for group in groups]
         array = (c_uint64 * len(masks))(*masks)
-        self.run(lambda: self.of.core.graph_seed(self.handle, others.handle, array, len(masks), int(phase)))
+        self.run(lambda: self.compiled.core.graph_seed(self.handle, others.handle, array, len(masks), int(phase)))
 
     def add(self, words: Words) -> None:
         """Add one state. This can raise `SearchStoppedError`."""
         array = (c_uint64 * len(words))(*words)
-        self.run(lambda: self.of.core.graph_add(self.handle, array))
+        self.run(lambda: self.compiled.core.graph_add(self.handle, array))
 
     def recover(self, phase: Phase) -> Recovery:
         """Determine from which of the current states a goal is reachable.
@@ -234,7 +262,7 @@ class Graph:
         This can raise `SearchStoppedError` or `NumberOverflowError`.
         """
         out = _Recovery()
-        self.run(lambda: self.of.core.graph_recover(self.handle, int(phase), byref(out)))
+        self.run(lambda: self.compiled.core.graph_recover(self.handle, int(phase), byref(out)))
         first = [None if number == NO_STATE else int(number) for number in (out.first_lost, out.first_cut)]
         return Recovery(out.good, out.lost, out.cut, *first)
 
@@ -244,7 +272,7 @@ class Graph:
         This can raise `SearchStoppedError`, but not because of the time limit.
         """
         count = c_uint64()
-        self.run(lambda: self.of.core.graph_future(self.handle, number, int(phase), byref(count)))
+        self.run(lambda: self.compiled.core.graph_future(self.handle, number, int(phase), byref(count)))
         return count.value
 
     def explore(
@@ -261,7 +289,7 @@ class Graph:
             until: Whether to stop at the states in which the second goal holds.
             pause: The index of the state before which to pause. The next call resumes there.
         """
-        steps_of_all = self.of.core.graph_steps_of_all
+        steps_of_all = self.compiled.core.graph_steps_of_all
         if prompt:
             waiting = PROMPT
         elif apart:
@@ -271,22 +299,39 @@ class Graph:
         self.run(lambda: steps_of_all(self.handle, int(phase), waiting, int(until), pause))
         return pause >= len(self)
 
+    def explore_in_stages(self, phase: Phase, pause: int, *, apart: bool = False, until: bool = False) -> Iterator[int]:
+        """Explore, and yield the number of expanded states at `pause`, whenever it quadruples, and at the end.
+
+        A counterexample may exist long before the graph is complete.
+        """
+        while not self.explore(phase, apart=apart, until=until, pause=pause):
+            yield pause
+            pause *= 4
+        yield len(self)
+
     def lose_messages(self) -> None:
         """Make later calls of `seed` empty the monotonic message set of each state."""
-        self.of.core.graph_lose_messages(self.handle)
+        self.compiled.core.graph_lose_messages(self.handle)
 
     def ignore_links(self) -> None:
         """Treat link bounds as irrelevant when they block a step."""
-        names = self.of.explorer.emitted.bounds.names
-        bounds = sum(1 << number for number, name in enumerate(names) if is_of_a_link(name))
-        self.of.core.graph_ignore(self.handle, bounds)
+        self.compiled.core.graph_ignore(self.handle, self.compiled.channel_bounds)
 
     def canonicalise(self, words: Words) -> Words:
         """Return the canonical form of a state, whether or not the graph contains it."""
         array = c_uint64 * len(words)
         out = array()
-        self.of.core.graph_canonical(self.handle, array(*words), out)
+        self.compiled.core.graph_canonical(self.handle, array(*words), out)
         return tuple(out)
+
+    def matcher(self, words: Words) -> Callable[[State], bool]:
+        """Return a test of whether a state of the reference semantics has the canonical form `words`."""
+        return lambda state: self.canonicalise(self.compiled.explorer.encode(state)) == words
+
+    def reconstruct_run(self, number: int) -> tuple[list[Successor], State]:
+        """Return the steps of the reference semantics to a state that `add_reachable_states` found, and their end."""
+        path = [self.matcher(self.words(index)) for index in self.path(number)]
+        return follow_path(with_faulty_phase_bounds(self.compiled.model), path)
 
     def run(self, call: Callable[[], int]) -> None:
         """Run a long, interruptible call of the native library.
@@ -295,9 +340,9 @@ class Graph:
         """
         watch = _watch.get()
         report = None if watch is None else lambda: watch(len(self), self.bytes)
-        cancel = partial(self.of.core.graph_cancel, self.handle)
-        status = Status(run_cancellable(call, cancel, report, optimizer=self.of.explorer.optimizer))
-        if self.of.core.search_too_large():
+        cancel = partial(self.compiled.core.graph_cancel, self.handle)
+        status = Status(run_cancellable(call, cancel, report, optimizer=self.compiled.explorer.optimizer))
+        if self.compiled.core.search_too_large():
             raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
         if status is not Status.EXHAUSTED:
             raise SearchStoppedError(status)
@@ -305,7 +350,7 @@ class Graph:
 
 @contextmanager
 def open_graph(
-    of: CompiledModel,
+    compiled: CompiledModel,
     limits: Limits,
     *,
     symmetric: bool = True,
@@ -317,7 +362,7 @@ def open_graph(
     """Yield an empty graph, and free it afterwards.
 
     Args:
-        of: The compiled model.
+        compiled: The compiled model.
         limits: The time and memory limits.
         symmetric: Whether to apply symmetry reduction, if the model was compiled with it.
         rebasing: Whether to normalize counters, if the model was compiled with that.
@@ -331,14 +376,20 @@ def open_graph(
     """
     options = SearchOptions(limits.memory_bytes, limits.seconds, 1, 0, 0, 0)
     mode = REBASE_DROPPING_STALE if drop_stale else int(rebasing)
-    handle = c_void_p(of.core.graph_new(byref(options), int(symmetric), mode))
+    handle = c_void_p(compiled.core.graph_new(byref(options), int(symmetric), mode))
     if handle.value is None:
         raise MemoryError("not enough memory to start the search")
     try:
-        attach(of.explorer, handle)
+        attach(compiled.explorer, handle)
         if leaving:
-            of.core.graph_leave(handle, int(levelling))
-        with of.explorer.optimizer.activate():
-            yield Graph(of, handle)
+            compiled.core.graph_leave(handle, int(levelling))
+        with compiled.explorer.optimizer.activate():
+            yield Graph(compiled, handle)
     finally:
-        of.core.graph_free(handle)
+        compiled.core.graph_free(handle)
+
+
+def build_process_mask(model: Model, names: Sequence[Name]) -> int:
+    """Return a bit mask for the processes, which are numbered consecutively across all types."""
+    everyone = [name for of_kind in model.names for name in of_kind]
+    return sum(1 << everyone.index(name) for name in names)

@@ -17,35 +17,37 @@ from operator import add
 
 import numpy as np
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch, lower_epochs, sum_offsets
 from oneleader.modelcheck.liveness import reference_recovers as reference
-from oneleader.modelcheck.liveness.crashed_counters import find_unread_processes, normalize_crashed_counters
+from oneleader.modelcheck.liveness.crashed_counters import (
+    find_unread_processes,
+    iter_message_counters,
+    iter_process_counters,
+    normalize_crashed_counters,
+)
 from oneleader.modelcheck.liveness.dead_ends import replay_in_checked_model
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
 from oneleader.modelcheck.liveness.fair_scc import (
     BEYOND,
     WAITS,
     Edges,
-    FairnessSets,
     build_subgraph,
     find_fair_cycle,
     find_reachable,
     iter_fair_sets,
 )
-from oneleader.modelcheck.liveness.fairness_strength import strength_of
-from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_of
-from oneleader.modelcheck.liveness.leads_to_outcome import describe_lasso, measure_epoch_increases
+from oneleader.modelcheck.liveness.fairness_sets import build_fairness_sets
 from oneleader.modelcheck.liveness.live_messages import LiveMessages
+from oneleader.modelcheck.liveness.model_preparation import list_subjects, raise_caps
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.violations import describe_lasso, measure_epoch_increases
 from oneleader.modelcheck.native.labels import Action, ActionKind, action_of
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.fairness import ActionClass, Fairness, Strength
-from oneleader.spec.protocol import Bound
+from oneleader.spec.fairness import ActionClass, Fairness
 
 MAX_STATES = 500
 """The maximum number of states to explore from one state in which a process is down."""
@@ -73,7 +75,7 @@ def extend_with_permanent_crash(
     assert claim.then is not None
     if state is None or not (down := find_unread_processes(prepared, epochs, [state])):
         return None
-    subjects = [None] if claim.about is None else list(prepared.names[prepared.kind_index[claim.about]])
+    subjects = list_subjects(prepared, claim)
     for number, subject in enumerate(subjects):
         scope = build_property_scope(prepared, state, subject)
         if not evaluate(claim.expression, scope) or evaluate(claim.then, scope):
@@ -103,9 +105,7 @@ def extend_with_permanent_crash(
 
 def _raise_bounds(prepared: Model, more: int) -> Model:
     """Return the model with bounds that `more` steps cannot reach."""
-    by = more * (1 + sum_offsets(prepared.protocol))
-    bounds = tuple(Bound(kind, name, prepared.caps.variables[kind, name] + by) for kind, name in prepared.caps.declared)
-    return replace(prepared, caps=compute_caps(prepared.protocol, prepared.sizes, bounds), lower=None)
+    return replace(prepared, caps=raise_caps(prepared, more * (1 + sum_offsets(prepared.protocol))), lower=None)
 
 
 Step = tuple[Action, int]
@@ -116,7 +116,7 @@ Step = tuple[Action, int]
 class _CrashedSuffix:
     """The graph of normalized states that follow a state while some processes stay down."""
 
-    whole: Model
+    model: Model
     epochs: Sequence[Epoch]
     fairness: Fairness
     down: frozenset[Name]
@@ -126,8 +126,8 @@ class _CrashedSuffix:
     actions: dict[Action, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.live = LiveMessages(self.whole)
-        self.roomy = _raise_bounds(self.whole, 2)
+        self.live = LiveMessages(self.model)
+        self.roomy = _raise_bounds(self.model, 2)
 
     def explore(self, start: State, until: float) -> bool:
         """Explore the graph from `start`, and return whether it is complete."""
@@ -170,16 +170,16 @@ class _CrashedSuffix:
         waits = rows[:, 1] == WAITS
         origin, target, action, shifts = rows[~waits].T
         edges = Edges(len(self.numbers), origin, target, action, shifts, (rows[waits, 0], rows[waits, 2]))
-        (claim,) = self.whole.protocol.properties
+        (claim,) = self.model.protocol.properties
         assert claim.then is not None
         missing = np.array(
-            [not evaluate(claim.then, build_property_scope(self.whole, s, self.subject)) for s in self.numbers]
+            [not evaluate(claim.then, build_property_scope(self.model, s, self.subject)) for s in self.numbers]
         )
         first = np.zeros(len(missing), np.bool_)
         first[0] = True
         pending = find_reachable(edges, first, missing)
         named = list(self.actions)
-        promises = self._build_fairness()
+        promises = build_fairness_sets(self.model, named, self.epochs, self.fairness)
         for members in iter_fair_sets(edges, pending, promises):
             ways = build_subgraph(edges, pending)
             way = ways.find_shortest_path(0, members)
@@ -196,7 +196,7 @@ class _CrashedSuffix:
     def replay_steps(self, state: State, wanted: Sequence[Step]) -> Iterator[Successor]:
         """Yield the wanted steps with their actual, unnormalized counters, or raise `InvalidCounterexampleError`."""
         named = list(self.numbers)
-        roomy = _raise_bounds(self.whole, len(wanted) + 1)
+        roomy = _raise_bounds(self.model, len(wanted) + 1)
         ahead = self._normalize(state)[1]
         for action, number in wanted:
             for successor in self._steps(roomy, state):
@@ -205,7 +205,7 @@ class _CrashedSuffix:
                     continue
                 lower = lower_epochs(
                     self.roomy,
-                    normalize_crashed_counters(self.whole, after, self.epochs, self.down),
+                    normalize_crashed_counters(self.model, after, self.epochs, self.down),
                     self.epochs,
                     ahead,
                 )
@@ -226,31 +226,13 @@ class _CrashedSuffix:
 
         The state is None if its counters are too far apart.
         """
-        state = normalize_crashed_counters(self.whole, state, self.epochs, self.down)
+        state = normalize_crashed_counters(self.model, state, self.epochs, self.down)
         packets = frozenset(packet for packet in state.packets if packet.receiver not in self.down)
         state = self.live.drop_dead_messages(state._replace(packets=packets))
         least = tuple(min(self._list_counters(state, epoch)) for epoch in self.epochs)
-        return lower_epochs(self.whole, state, self.epochs, least), least
+        return lower_epochs(self.model, state, self.epochs, least), least
 
     def _list_counters(self, state: State, epoch: Epoch) -> Iterator[int]:
-        for kind, variable in epoch.variables:
-            for name in self.whole.names[self.whole.kind_index[kind]]:
-                yield int(process_state(self.whole, state, name).values[self.whole.variable_index[kind, variable]])
+        yield from iter_process_counters(self.model, state, epoch)
         for packet in state.packets:
-            yield from (int(packet.arguments[at]) for message, at in epoch.arguments if message == packet.message)
-
-    def _build_fairness(self) -> FairnessSets:
-        fair_actions: dict[Strength | None, set[int]] = {None: set(), Strength.WEAK: set(), Strength.STRONG: set()}
-        moving = {}
-        for action, number in self.actions.items():
-            fair_actions[strength_of(self.whole, self.fairness, action)].add(number)
-            moving[number] = sum(
-                1 << which
-                for which, epoch in enumerate(self.epochs)
-                if action.sort is ActionKind.DELIVER and any(message == action.name for message, _ in epoch.arguments)
-            )
-        timers = find_independent_timers(self.whole.protocol)
-        lone = frozenset(number for action, number in self.actions.items() if is_of(timers, action))
-        return FairnessSets(
-            frozenset(fair_actions[Strength.WEAK]), frozenset(fair_actions[Strength.STRONG]), moving, lone
-        )
+            yield from iter_message_counters(packet, epoch)

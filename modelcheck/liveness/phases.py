@@ -20,7 +20,7 @@ class Phase(IntEnum):
     """Like `LEFT`, but no messages from crashed processes arrive."""
 
 
-WRONG = frozenset(
+FAULT_STEPS = frozenset(
     (
         StepKind.DELIVER_AND_KEEP,
         StepKind.LOSE,

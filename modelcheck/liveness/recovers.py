@@ -24,33 +24,28 @@ from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.blocked_run import (
     CHANNEL,
 )
-from oneleader.modelcheck.liveness.checkpoint import seconds_left
 from oneleader.modelcheck.liveness.crashed_counters import find_always_down
 from oneleader.modelcheck.liveness.dead_ends import (
     MAX_RANKED_CANDIDATES,
     TraceBuilder,
-    describe_dead_end,
     explain_blocked_run,
     replay_in_checked_model,
     sample_evenly,
 )
-from oneleader.modelcheck.liveness.model_preparation import prepare_model
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound, prepare_model
 from oneleader.modelcheck.liveness.packed_graph import (
+    CompiledModel,
     SearchStoppedError,
-    compile_with_goals,
-    compute_liveness_reductions,
     open_graph,
 )
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
-from oneleader.modelcheck.liveness.survivors import list_crashable_groups
+from oneleader.modelcheck.liveness.pipeline import LivenessTask
+from oneleader.modelcheck.liveness.results import Reason, RecoversResult
+from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
-from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
-from oneleader.modelcheck.native.emit_context import goals_of
-from oneleader.modelcheck.native.state_layout import UnsupportedModelError
+from oneleader.modelcheck.liveness.violations import describe_dead_end
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
-from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
+from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.spec.environment import LOSSES
 from oneleader.spec.protocol import Property
 
@@ -69,19 +64,10 @@ def try_proof(model: Model, claim: Property, prover: RecoveryProver) -> Recovers
     start_time = time.monotonic()
     if not prover(model, claim):
         return None
-    gone = max(map(len, list_crashable_groups(model, claim)), default=0)
-    return RecoversResult(claim, 0, 0, 0, 0, 0, (), time.monotonic() - start_time, False, False, gone, is_proved=True)
-
-
-def list_crash_groups(model: Model, claim: Property) -> tuple[Sequence[tuple[Name, ...]], Phase]:
-    """Return the groups of processes that may be permanently down, and the phase that applies then.
-
-    Usually the only group is the empty one. That is also the case if there is no quorum, or if it needs every process.
-    """
-    groups = list_crashable_groups(model, claim)
-    # In a timed model, time waits for a message at its maximum delay, so it must arrive even if its sender is down.
-    left = Phase.LEFT if model.protocol.timed else Phase.CUT_OFF
-    return (groups, left) if any(groups) else (((),), Phase.CALM)
+    seconds = time.monotonic() - start_time
+    return RecoversResult(
+        claim, Reason.RECOVERABLE, seconds=seconds, max_down=count_max_down(model, claim), is_proved=True
+    )
 
 
 def list_bound_increments(model: Model) -> tuple[int, ...]:
@@ -89,49 +75,37 @@ def list_bound_increments(model: Model) -> tuple[int, ...]:
     return BOUND_INCREMENTS if model.caps.declared else (0,)
 
 
-def build_recovers_model(model: Model, claim: Property, more: int, extra_capacity: int = 0) -> Model:
+def build_recovers_model(model: Model, claim: Property, raised_by: int, extra_capacity: int = 0) -> Model:
     """Return the model in which a `recovers` is checked. After stabilization, the bounds on numbers are raised by
-    `more`, and those on channels by `extra_capacity`."""
-    whole = prepare_model(model, claim, more, may_be_down=claim.quorum_of is not None)
+    `raised_by`, and those on channels by `extra_capacity`."""
+    prepared = prepare_model(model, claim, raised_by, may_be_down=claim.quorum_of is not None)
     if not extra_capacity:
-        return whole
-    return replace(whole, channel=model.channel + extra_capacity, lower_channel=model.channel)
+        return prepared
+    return replace(prepared, channel=model.channel + extra_capacity, lower_channel=model.channel)
 
 
 def check_recovers(
-    model: Model, claim: Property, limits: Limits, wanted: frozenset[str] = ALL, *, native: bool = True
+    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
 ) -> RecoversResult:
-    """Check a `recovers` property, raising the bounds while the result is inconclusive.
+    """Check a `recovers`, raising the bounds while the result is inconclusive. See `LivenessTask` for the arguments."""
+    blank = RecoversResult(claim, max_down=count_max_down(model, claim))
+    task = LivenessTask(model, blank, limits, reductions, native, shares_library=True)
 
-    The model must already have been explored within its bounds without a violation.
-
-    Args:
-        model: The checked model.
-        claim: The property.
-        limits: The time and memory limits.
-        wanted: The reductions to use where they apply.
-        native: Whether to try the compiled engine before the reference semantics.
-    """
-    start_time = time.monotonic()
-    groups, phase = list_crash_groups(model, claim)
-
-    def search(more: int, extra_capacity: int = 0) -> RecoversResult:
-        whole = build_recovers_model(model, claim, more, extra_capacity)
-        left = replace(limits, seconds=seconds_left(limits.seconds, time.monotonic() - start_time))
-        result = _check_natively(model, whole, more, phase, groups, left, wanted) if native else None
-        try:
-            result = result or _check_with_reference(model, whole, more, phase, groups, watch_of(left))
-        except SearchStoppedError as stop:
-            result = RecoversResult(claim, 0, 0, 0, 0, more, (), 0.0, False, False, stopped=stop.status)
-        return replace(result, extra_capacity=extra_capacity)
+    def search(raised_by: int, extra_capacity: int = 0) -> RecoversResult:
+        prepared = build_recovers_model(model, claim, raised_by, extra_capacity)
+        return task.search(
+            prepared, _check_natively, _check_with_reference, raised_by=raised_by, extra_capacity=extra_capacity
+        )
 
     def is_inconclusive(result: RecoversResult) -> bool:
-        return result.stopped is None and not result.lost and result.cut > 0
+        return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
 
     first, *later = list_bound_increments(model)
     outcome = search(first)
     for more in later:
-        if is_inconclusive(outcome) and not (outcome.native and _is_last_search(model, outcome.more, outcome.bounds)):
+        if is_inconclusive(outcome) and not (
+            outcome.engine == "native" and _is_last_search(model, outcome.raised_by, outcome.bounds)
+        ):
             outcome = search(more)
         elif outcome.holds and outcome.needs_old_messages is None:
             retry = search(more)
@@ -151,7 +125,7 @@ def check_recovers(
     if is_inconclusive(outcome) and (more := _find_needed_headroom(model, claim, outcome)):
         retry = search(more, outcome.extra_capacity)
         outcome = retry if retry.holds or retry.stopped is Status.CANCELLED else outcome
-    return replace(outcome, seconds=time.monotonic() - start_time, gone=max(map(len, groups), default=0))
+    return task.finish(outcome)
 
 
 def _find_needed_capacity(model: Model, result: RecoversResult) -> int:
@@ -182,59 +156,56 @@ def may_lose_old_messages(model: Model) -> bool:
     return model.network.is_growing_set and is_lossy
 
 
-def _is_last_search(model: Model, more: int, bounds: Sequence[str]) -> bool:
+def _is_last_search(model: Model, raised_by: int, bounds: Sequence[str]) -> bool:
     """Return whether the bounds on numbers are final. Higher bounds on numbers are futile if only
     channel capacities blocked steps."""
-    return more >= list_bound_increments(model)[-1] or all(map(is_of_a_link, bounds))
+    return raised_by >= list_bound_increments(model)[-1] or all(map(is_channel_bound, bounds))
 
 
-def _check_natively(
-    model: Model,
-    prepared: Model,
-    more: int,
-    phase: Phase,
-    groups: Sequence[tuple[Name, ...]],
-    limits: Limits,
-    wanted: frozenset[str],
-) -> RecoversResult | None:
-    """Check the property with the native engine, or return None if the model cannot be compiled."""
-    (claim,) = prepared.protocol.properties
-    try:
-        reductions = compute_liveness_reductions(prepared, wanted, limits)
-        of = compile_with_goals(prepared, goals_of(claim), reductions, model.protocol)
-    except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
-        return None
-    symmetric = of.explorer.reductions.symmetry
-    try:
-        with open_graph(of, limits) as reached, open_graph(of, limits) as after:
-            reached.add_reachable_states()
-            after.seed(reached, [build_process_mask(prepared, group) for group in groups], phase)
-            asked = len(after)
-            recovery = after.recover(phase)
-            bounds = tuple(sorted(after.bounds)) if recovery.cut or recovery.lost else ()
-            builder = TraceBuilder(model, of, reached, after, phase, groups)
-            lost, cut, trace = recovery.lost, recovery.cut, None
-            if recovery.first_lost is not None:
-                trace = builder.trace(recovery.first_lost, lost=True, bounds=())
-            elif recovery.first_cut is not None:
-                dead_end = builder.find_proved_dead_end(asked, limits) if _is_last_search(model, more, bounds) else None
-                lost, cut = (0, cut) if dead_end is None else (1, cut - 1)
-                trace = builder.trace(
-                    recovery.first_cut if dead_end is None else dead_end, lost=lost > 0, bounds=bounds
-                )
-            result = RecoversResult(
-                claim, asked, len(after), lost, cut, more, bounds, 0.0, True, symmetric, trace=trace
-            )
-            if result.holds and may_lose_old_messages(model):
-                needs, run = _needs_old_messages(builder, limits)
-                return replace(result, needs_old_messages=needs, run_without_old_messages=run)
-            if recovery.first_cut is not None and not lost and _is_last_search(model, more, bounds):
-                return replace(result, blocked_run=builder.explain_bound(recovery.first_cut, bounds))
-            return result
-    except SearchStoppedError as stop:
-        return RecoversResult(claim, 0, 0, 0, 0, more, (), 0.0, True, symmetric, stopped=stop.status)
-    except MemoryError:
-        return RecoversResult(claim, 0, 0, 0, 0, more, (), 0.0, True, symmetric, stopped=Status.MEMORY)
+def _classify(failing_states: int, blocked_states: int) -> Reason:
+    if failing_states:
+        return Reason.DEAD_END
+    return Reason.NO_PATH_WITHIN_BOUNDS if blocked_states else Reason.RECOVERABLE
+
+
+def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+    groups, phase = list_crash_groups(task.model, task.claim)
+    with open_graph(compiled, limits) as reached, open_graph(compiled, limits) as stable:
+        reached.add_reachable_states()
+        stable.seed(reached, groups, phase)
+        start_states = len(stable)
+        recovery = stable.recover(phase)
+        bounds = tuple(sorted(stable.bounds)) if recovery.blocked or recovery.dead_ends else ()
+        is_last_search = _is_last_search(task.model, task.blank.raised_by, bounds)
+        builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups)
+        failing, blocked = recovery.dead_ends, recovery.blocked
+        trace = blocked_run = None
+        if recovery.first_dead_end is not None:
+            trace = builder.trace(recovery.first_dead_end, is_dead_end=True, bounds=())
+        elif recovery.first_blocked is not None:
+            dead_end = builder.find_proved_dead_end(start_states, limits) if is_last_search else None
+            if dead_end is not None:
+                failing, blocked = 1, blocked - 1
+                trace = builder.trace(dead_end, is_dead_end=True, bounds=bounds)
+            else:
+                trace = builder.trace(recovery.first_blocked, is_dead_end=False, bounds=bounds)
+                blocked_run = builder.explain_bound(recovery.first_blocked, bounds) if is_last_search else None
+        result = replace(
+            task.blank,
+            reason=_classify(failing, blocked),
+            start_states=start_states,
+            states=len(stable),
+            failing_states=failing,
+            blocked_states=blocked,
+            bounds=bounds,
+            symmetric=compiled.explorer.reductions.symmetry,
+            trace=trace,
+            blocked_run=blocked_run,
+        )
+        if result.holds and may_lose_old_messages(task.model):
+            needs, run = _needs_old_messages(builder, limits)
+            return replace(result, needs_old_messages=needs, run_without_old_messages=run)
+        return result
 
 
 def _needs_old_messages(builder: TraceBuilder, limits: Limits) -> tuple[bool | None, tuple[str, ...]]:
@@ -244,17 +215,15 @@ def _needs_old_messages(builder: TraceBuilder, limits: Limits) -> tuple[bool | N
     Losing all is the worst case, since a message in a monotonic set disables no step. The seeds now differ only in the
     states of the processes, so there are far fewer of them."""
     try:
-        with open_graph(builder.of, limits) as after:
-            after.lose_messages()
-            after.seed(
-                builder.reached, [build_process_mask(builder.of.model, gone) for gone in builder.groups], builder.phase
-            )
-            seeds = len(after)
-            result = after.recover(builder.phase)
-            if not result.lost and not result.cut:
+        with open_graph(builder.compiled, limits) as stable:
+            stable.lose_messages()
+            stable.seed(builder.reached, builder.groups, builder.phase)
+            seeds = len(stable)
+            result = stable.recover(builder.phase)
+            if not result.dead_ends and not result.blocked:
                 return False, ()
-            emptied = replace(builder, after=after, loses_messages=True)
-            dead_end = result.first_lost if result.lost else emptied.find_proved_dead_end(seeds, limits)
+            emptied = replace(builder, stable=stable, loses_messages=True)
+            dead_end = result.first_dead_end if result.dead_ends else emptied.find_proved_dead_end(seeds, limits)
             return (None, ()) if dead_end is None else (True, emptied.describe_loss(dead_end))
     except SearchStoppedError as stop:
         if stop.status is Status.CANCELLED:
@@ -264,75 +233,62 @@ def _needs_old_messages(builder: TraceBuilder, limits: Limits) -> tuple[bool | N
         return None, ()
 
 
-def build_process_mask(model: Model, names: Sequence[Name]) -> int:
-    """Return a bit mask for the processes, which are numbered consecutively across all types."""
-    everyone = [name for of_kind in model.names for name in of_kind]
-    return sum(1 << everyone.index(name) for name in names)
-
-
-def watch_of(limits: Limits) -> reference.VisitCallback:
-    """Return a callback that stops a search of the reference semantics at the time limit."""
-    until = time.monotonic() + limits.seconds
-
-    def watched() -> None:
-        if limits.seconds and time.monotonic() > until:
-            raise SearchStoppedError(Status.TIME)
-
-    return watched
-
-
 def _check_with_reference(
-    model: Model,
-    prepared: Model,
-    more: int,
-    phase: Phase,
-    groups: Sequence[tuple[Name, ...]],
-    watched: reference.VisitCallback,
+    task: LivenessTask[RecoversResult], prepared: Model, on_visit: reference.VisitCallback
 ) -> RecoversResult:
-    """Check the property with the reference semantics."""
     (claim,) = prepared.protocol.properties
-    good, lost, cut = reference.classify_recovery(prepared, claim, phase, groups, watched)
-    asked = len(good) + len(lost) + len(cut)
-    if not lost and not cut:
-        needs = may_lose_old_messages(model) and _needs_old_messages_by_reference(prepared, good, phase, watched)
-        return RecoversResult(claim, asked, asked, 0, 0, more, (), 0.0, False, False, needs_old_messages=needs)
+    groups, phase = list_crash_groups(task.model, claim)
+    recoverable, failing, blocked = reference.classify_recovery(prepared, claim, phase, groups, on_visit)
+    count = len(recoverable) + len(failing) + len(blocked)
+    result = replace(task.blank, start_states=count, states=count)
+    if not failing and not blocked:
+        needs = may_lose_old_messages(prepared) and _needs_old_messages_by_reference(
+            prepared, recoverable, phase, on_visit
+        )
+        return replace(result, reason=Reason.RECOVERABLE, needs_old_messages=needs)
     parents = reference.find_reachable_states(prepared)
     seeds = [
         (origin, gone, seed)
         for origin in parents
         for gone in groups
         if (seed := reference.begin_stable_phase(prepared, claim, origin, gone, phase)) is not None
-        and seed in (lost or cut)
+        and seed in (failing or blocked)
     ]
     origin, gone, seed = seeds[0]
-    dead_ends = 0
-    if not lost and more >= list_bound_increments(model)[-1]:
-        goal = UnreachabilityAnalysis(prepared, claim)
+    is_last_search = result.raised_by >= list_bound_increments(task.model)[-1]
+    if not failing and is_last_search:
+        analysis = UnreachabilityAnalysis(prepared, claim)
         # Without SCCs to rank the candidates, try more of them.
-        for item in dict.fromkeys((*sample_evenly(seeds), *seeds[:: -(-len(seeds) // MAX_RANKED_CANDIDATES)])):
-            watched()
-            if goal.is_shown(item[2], item[1]):
-                (origin, gone, seed), dead_ends = item, 1
+        for candidate in dict.fromkeys((*sample_evenly(seeds), *sample_evenly(seeds, MAX_RANKED_CANDIDATES))):
+            on_visit()
+            if analysis.is_unreachable(candidate[2], candidate[1]):
+                origin, gone, seed = candidate
+                failing, blocked = {seed}, blocked - {seed}
                 break
     path = [origin]
     while (parent := parents[path[-1]]) is not None:
         path.append(parent)
-    taken, _ = follow_path(reference.with_faulty_phase_bounds(prepared), [partial(eq, item) for item in reversed(path)])
-    ahead, stopping = reference.explore_from([seed], lambda state: reference.iter_stable_steps(prepared, state, phase))
-    stopped = sorted(
-        {s.beyond for at in stopping for s in reference.iter_stable_steps(prepared, at, phase) if s.beyond}
+    taken, _ = follow_path(
+        reference.with_faulty_phase_bounds(prepared), [partial(eq, state) for state in reversed(path)]
     )
-    violation = describe_dead_end(model, claim, gone, len(ahead), bool(lost or dead_ends), stopped)
-    trace = replace(replay_in_checked_model(model, taken), violation=violation)
-    counts = len(lost) + dead_ends, len(cut) - dead_ends
-    result = RecoversResult(claim, asked, asked, *counts, more, tuple(stopped), 0.0, False, False, trace=trace)
-    if result.lost or more < list_bound_increments(model)[-1]:
-        return result
-    return replace(result, blocked_run=explain_blocked_run(prepared, taken, seed, gone, phase, stopped))
+    list_steps = partial(reference.iter_stable_steps, prepared, phase=phase)
+    successors, at_bound = reference.explore_from([seed], list_steps)
+    bounds = tuple(sorted(reference.find_blocking_bounds(at_bound, list_steps)))
+    violation = describe_dead_end(claim, gone, len(successors), bool(failing), bounds)
+    is_explained = is_last_search and not failing
+    return replace(
+        result,
+        reason=_classify(len(failing), len(blocked)),
+        failing_states=len(failing),
+        blocked_states=len(blocked),
+        bounds=bounds,
+        trace=replace(replay_in_checked_model(task.model, taken), violation=violation),
+        blocked_run=explain_blocked_run(prepared, taken, seed, gone, phase, bounds) if is_explained else None,
+    )
 
 
 def _needs_old_messages_by_reference(
-    prepared: Model, seeds: set[State], phase: Phase, watched: reference.VisitCallback
+    prepared: Model, seeds: set[State], phase: Phase, on_visit: reference.VisitCallback
 ) -> bool | None:
     """Answer as `_needs_old_messages` does, with the reference semantics."""
     (claim,) = prepared.protocol.properties
@@ -343,7 +299,7 @@ def _needs_old_messages_by_reference(
         return iter(()) if is_goal else reference.iter_stable_steps(prepared, state, phase)
 
     try:
-        successors, cut = reference.explore_from(list(emptied), successors_before_goal, watched)
+        successors, cut = reference.explore_from(list(emptied), successors_before_goal, on_visit)
     except SearchStoppedError:
         return None
     goals = {state for state in successors if reference.holds(prepared, claim, claim.expression, state)}
@@ -353,6 +309,6 @@ def _needs_old_messages_by_reference(
     goal = UnreachabilityAnalysis(prepared, claim)
     for state in sample_evenly(sorted(stuck, key=repr)):
         gone = () if phase is Phase.CALM else tuple(find_always_down(prepared, [state]))
-        if goal.is_shown(state, gone):
+        if goal.is_unreachable(state, gone):
             return True
     return None

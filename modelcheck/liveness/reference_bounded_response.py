@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.reference_recovers import (
     VisitCallback,
@@ -15,7 +16,7 @@ from oneleader.modelcheck.liveness.reference_recovers import (
     find_reachable_states,
     holds,
     ignore_progress,
-    is_asked,
+    is_covered_state,
     iter_stable_steps,
 )
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind
@@ -23,12 +24,8 @@ from oneleader.modelcheck.semantics.reference import advance_clocks
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
 
-OWED = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
+FORCED_STEPS = frozenset((StepKind.DELIVER, StepKind.TIMEOUT))
 """The kinds of step that are forced by time, and need no fairness assumption."""
-
-
-def is_of_a_link(bound: str) -> bool:
-    return bound.startswith("channel <= ")
 
 
 def iter_fault_free_steps(model: Model, state: State) -> Iterator[tuple[State | None, StepKind]]:
@@ -44,7 +41,7 @@ def iter_fault_free_steps(model: Model, state: State) -> Iterator[tuple[State | 
     for successor in iter_stable_steps(model, state, Phase.LEFT):
         if successor.beyond is None:
             yield successor.state, successor.step.kind
-        elif not is_of_a_link(successor.beyond):
+        elif not is_channel_bound(successor.beyond):
             yield None, successor.step.kind
 
 
@@ -54,34 +51,35 @@ class WorstCaseDelay:
 
     Attributes:
         ticks: The maximum number of ticks before the goal holds, or None if it may never hold.
-        asked: The number of start states.
-        waiting: The number of start states in which the goal does not hold yet.
+        start_states: The number of start states.
+        waiting_states: The number of start states in which the goal does not hold yet.
         states: The number of states explored.
-        never: The number of start states from which the goal may never hold.
-        cut: The number of other start states from which a run first hits one of `bounds`, or no run reaches the goal.
-        held_up: The number of start states from which a timelock can occur before the goal.
+        failing_states: The number of start states from which the goal may never hold.
+        blocked_states: The number of other start states from which a run first hits one of `bounds`, or no run
+            reaches the goal.
+        timelocked_states: The number of start states from which a timelock can occur before the goal.
     """
 
     ticks: int | None
-    asked: int
-    waiting: int
+    start_states: int
+    waiting_states: int
     states: int
-    never: int
-    cut: int
+    failing_states: int
+    blocked_states: int
     bounds: frozenset[str]
-    held_up: int
+    timelocked_states: int
 
 
 def compute_worst_case_delay(
-    model: Model, claim: Property, groups: Sequence[Sequence[Name]] = ((),), watched: VisitCallback = ignore_progress
+    model: Model, claim: Property, groups: Sequence[Sequence[Name]] = ((),), on_visit: VisitCallback = ignore_progress
 ) -> WorstCaseDelay:
     asked = {
         crash_and_heal(model, state, gone)
-        for state in find_reachable_states(model, watched)
+        for state in find_reachable_states(model, on_visit)
         for gone in groups
-        if is_asked(model, claim, state, gone)
+        if is_covered_state(model, claim, state, gone)
     }
-    ahead: dict[State, list[State]] = {}
+    successors: dict[State, list[State]] = {}
     ticks: dict[State, list[State]] = {}
     owed: dict[State, list[State]] = {}
     goals = set[State]()
@@ -90,10 +88,10 @@ def compute_worst_case_delay(
     waiting = list(asked)
     while waiting:
         state = waiting.pop()
-        if state in ahead:
+        if state in successors:
             continue
-        watched()
-        ahead[state], ticks[state], owed[state] = [], [], []
+        on_visit()
+        successors[state], ticks[state], owed[state] = [], [], []
         if holds(model, claim, claim.expression, state):
             goals.add(state)
             continue
@@ -101,19 +99,19 @@ def compute_worst_case_delay(
             if after is None:
                 cut.add(state)
                 beyond = (item.beyond for item in iter_stable_steps(model, state, Phase.LEFT))
-                bounds |= {name for name in beyond if name is not None and not is_of_a_link(name)}
+                bounds |= {name for name in beyond if name is not None and not is_channel_bound(name)}
             else:
-                (ticks if kind is StepKind.TICK else ahead)[state].append(after)
-                if kind in OWED:
+                (ticks if kind is StepKind.TICK else successors)[state].append(after)
+                if kind in FORCED_STEPS:
                     owed[state].append(after)
                 waiting.append(after)
-    everywhere = {state: [*ahead[state], *ticks[state]] for state in ahead}
-    unknown = find_ancestors(everywhere, cut) | (set(ahead) - find_ancestors(everywhere, goals))
-    late, passed = set(ahead) - goals, 0
+    everywhere = {state: [*successors[state], *ticks[state]] for state in successors}
+    unknown = find_ancestors(everywhere, cut) | (set(successors) - find_ancestors(everywhere, goals))
+    late, passed = set(successors) - goals, 0
     while late & asked:
         # Find the states that reach, without a tick, a tick into a state from the previous round.
-        following = late if passed else set(ahead)
-        longer = find_ancestors(ahead, {item for item, after in ticks.items() if following & set(after)})
+        following = late if passed else set(successors)
+        longer = find_ancestors(successors, {item for item, after in ticks.items() if following & set(after)})
         if passed and longer == late:
             break
         if not longer & asked:
@@ -122,12 +120,12 @@ def compute_worst_case_delay(
         late, passed = longer, passed + 1
     never = late & asked
     moving = find_ancestors(owed, goals | cut | {state for state, after in ticks.items() if after})
-    held_up = find_ancestors(everywhere, set(ahead) - moving)
+    held_up = find_ancestors(everywhere, set(successors) - moving)
     return WorstCaseDelay(
         None if never else passed,
         len(asked),
         len(asked - goals),
-        len(ahead),
+        len(successors),
         len(never),
         len((unknown & asked) - never),
         frozenset(bounds),

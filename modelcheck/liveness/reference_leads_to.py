@@ -8,10 +8,9 @@ from dataclasses import field
 import networkx as nx
 
 from oneleader.modelcheck.liveness.fairness_strength import strength_of
-from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_of
-from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP, HOLDS_REASON, SOME, STOPS_SHORT, UNFAIR, VACUOUS
+from oneleader.modelcheck.liveness.independent_timers import find_independent_timers, is_timeout_of
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.liveness.reference_recovers import (
     VisitCallback,
     find_reachable_states,
@@ -19,7 +18,8 @@ from oneleader.modelcheck.liveness.reference_recovers import (
     iter_stable_steps,
     with_faulty_phase_bounds,
 )
-from oneleader.modelcheck.liveness.timelock import needs_nobody
+from oneleader.modelcheck.liveness.results import Reason
+from oneleader.modelcheck.liveness.timelock import is_forced
 from oneleader.modelcheck.native.labels import TICK, Action, ActionKind, action_of
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
@@ -30,6 +30,15 @@ from oneleader.spec.protocol import Expression, Property
 
 BEYOND = "beyond"
 """The target of a step that exceeds a bound."""
+WORST_FIRST = (
+    Reason.FAIR_COUNTEREXAMPLE,
+    Reason.BOUND_BEFORE_GOAL,
+    Reason.TIMELOCK,
+    Reason.PREMISE_BEYOND_BOUNDS,
+    Reason.PREMISE_NEVER_TRUE,
+    Reason.NO_FAIR_RUN,
+    Reason.FAIR_RUNS_REACH_GOAL,
+)
 
 
 @immutable
@@ -58,12 +67,12 @@ class StateGraphs:
         return frozenset(names)
 
 
-def build_state_graphs(model: Model, fairness: Fairness, watched: VisitCallback = ignore_progress) -> StateGraphs:
+def build_state_graphs(model: Model, fairness: Fairness, on_visit: VisitCallback = ignore_progress) -> StateGraphs:
     """Build the state graphs of a prepared model."""
     before = with_faulty_phase_bounds(model)
     faulty: nx.MultiDiGraph[State | str] = nx.MultiDiGraph()
-    for state in find_reachable_states(model, watched):
-        watched()
+    for state in find_reachable_states(model, on_visit):
+        on_visit()
         _add_edges(faulty, state, (s for s in list_successors(before, state) if s.failure is None))
         _add_idle_tick(faulty, before, state)
     if not fairness.calm:
@@ -76,11 +85,11 @@ def build_state_graphs(model: Model, fairness: Fairness, watched: VisitCallback 
         state = waiting.pop()
         if calm.has_node(state) and calm.nodes[state].get("done"):
             continue
-        watched()
+        on_visit()
         successors = list(iter_stable_steps(model, state, Phase.CALM))
         if fairness.apart and any(action_of(s.step).sort is ActionKind.DELIVER for s in successors):
             timeouts = [s for s in successors if action_of(s.step).sort is ActionKind.TIMEOUT]
-            waits[state] = {a for s in timeouts if s.state != state and is_of(timers, a := action_of(s.step))}
+            waits[state] = {a for s in timeouts if s.state != state and is_timeout_of(timers, a := action_of(s.step))}
             successors = [s for s in successors if s not in timeouts]
         _add_edges(calm, state, iter(successors))
         _add_idle_tick(calm, model, state)
@@ -104,33 +113,23 @@ def _add_idle_tick(graph: nx.MultiDiGraph[State | str], model: Model, state: Sta
 
 
 def check_leads_to(
-    model: Model, claim: Property, fairness: Fairness, watched: VisitCallback = ignore_progress
-) -> tuple[bool | None, str]:
-    """Return whether every fair run of a prepared model leads from the premise to the goal, and the reason.
-
-    The reasons are defined in `modelcheck.liveness.leads_to_outcome`.
-    """
-    return decide_leads_to(build_state_graphs(model, fairness, watched), claim, fairness)
+    model: Model, claim: Property, fairness: Fairness, on_visit: VisitCallback = ignore_progress
+) -> Reason:
+    """Decide whether every fair run of a prepared model leads from the premise to the goal."""
+    return decide_leads_to(build_state_graphs(model, fairness, on_visit), claim, fairness)
 
 
-def decide_leads_to(graphs: StateGraphs, claim: Property, fairness: Fairness) -> tuple[bool | None, str]:
+def decide_leads_to(graphs: StateGraphs, claim: Property, fairness: Fairness) -> Reason:
     """Decide a `leads_to` property on graphs that have already been built."""
     assert claim.then is not None
-    model = graphs.model
-    subjects: list[Name | None] = [None]
-    if claim.about is not None:
-        subjects = list(model.names[model.kind_index[claim.about]])
-    answers = [_leads_to(graphs, claim.expression, claim.then, subject, fairness) for subject in subjects]
-    for wanted in (SOME, STOPS_SHORT, HELD_UP, VACUOUS, UNFAIR, HOLDS_REASON):
-        for answer, reason in answers:
-            if reason == wanted:
-                return answer, reason
-    raise AssertionError("a property is about some process")
+    subjects = list_subjects(graphs.model, claim)
+    reasons = (_leads_to(graphs, claim.expression, claim.then, subject, fairness) for subject in subjects)
+    return min(reasons, key=WORST_FIRST.index)
 
 
 def _leads_to(
     graphs: StateGraphs, first: Expression, then: Expression, subject: Name | None, fairness: Fairness
-) -> tuple[bool | None, str]:
+) -> Reason:
     def true(goal: Expression, state: State | str) -> bool:
         return isinstance(state, State) and bool(evaluate(goal, build_property_scope(graphs.model, state, subject)))
 
@@ -147,22 +146,24 @@ def _leads_to(
                     pending.add(after)
                     waiting.append(after)
     if next(iter_fair_sets(graphs, pending, fairness), None) is not None:
-        return False, SOME
-    pending = {state for state in pending if not is_awaited(graphs, state, fairness)}
-    if any(graphs.steps.has_edge(state, BEYOND) and is_short(graphs, state, fairness) for state in pending):
-        return None, STOPS_SHORT
+        return Reason.FAIR_COUNTEREXAMPLE
+    pending = {state for state in pending if not awaits_recovery(graphs, state, fairness)}
+    if any(graphs.steps.has_edge(state, BEYOND) and is_blocked(graphs, state, fairness) for state in pending):
+        return Reason.BOUND_BEFORE_GOAL
     clocks = graphs.model.protocol.clocks
-    held = {state for state in pending if clocks is not None and is_held_up(graphs, state, missing)}
+    held = {state for state in pending if clocks is not None and is_timelocked(graphs, state, missing)}
     if held:
-        return None, STOPS_SHORT if any(graphs.steps.has_edge(state, BEYOND) for state in held) else HELD_UP
+        return (
+            Reason.BOUND_BEFORE_GOAL if any(graphs.steps.has_edge(state, BEYOND) for state in held) else Reason.TIMELOCK
+        )
     if not begins:
-        return (None if BEYOND in graphs.steps or BEYOND in graphs.faulty else False), VACUOUS
+        return Reason.PREMISE_BEYOND_BOUNDS if graphs.bounds else Reason.PREMISE_NEVER_TRUE
     if next(iter_fair_sets(graphs, set(states), fairness), None) is None:
-        return None, UNFAIR
-    return True, HOLDS_REASON
+        return Reason.NO_FAIR_RUN
+    return Reason.FAIR_RUNS_REACH_GOAL
 
 
-def is_short(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
+def is_blocked(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
     """Return whether a relevant bound blocks a step. If messages have a maximum delay, a full link is not relevant."""
     model = graphs.model
     clocks = model.protocol.clocks
@@ -172,17 +173,19 @@ def is_short(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
         else list_successors(with_faulty_phase_bounds(model), state)
     )
     late = clocks is not None and clocks.delay is not None
-    return any(successor.beyond is not None and not (late and is_of_a_link(successor.beyond)) for successor in possible)
+    return any(
+        successor.beyond is not None and not (late and is_channel_bound(successor.beyond)) for successor in possible
+    )
 
 
-def is_awaited(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
+def awaits_recovery(graphs: StateGraphs, state: State, fairness: Fairness) -> bool:
     """Return whether a recovery that is certain to happen is enabled in a fault-free state."""
     actions = (attributes["action"] for _, _, attributes in graphs.steps.out_edges(state, data=True))
     returns = (action for action in actions if action.sort is ActionKind.RETURN)
     return fairness.calm and any(strength_of(graphs.model, fairness, action) is not None for action in returns)
 
 
-def is_held_up(graphs: StateGraphs, state: State, missing: set[State]) -> bool:
+def is_timelocked(graphs: StateGraphs, state: State, missing: set[State]) -> bool:
     """Return whether deliveries, timeouts and the ends of pauses lead neither to a tick nor to the goal."""
     clocks = graphs.model.protocol.clocks
     assert clocks is not None
@@ -193,7 +196,7 @@ def is_held_up(graphs: StateGraphs, state: State, missing: set[State]) -> bool:
         for _, after, attributes in graphs.steps.out_edges(current, data=True):
             if attributes["action"] == Action(ActionKind.FAULT, TICK):
                 return False
-            if isinstance(after, State) and after not in seen and needs_nobody(clocks, attributes["action"]):
+            if isinstance(after, State) and after not in seen and is_forced(clocks, attributes["action"]):
                 seen.add(after)
                 waiting.append(after)
     return True

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import count
 from typing import NamedTuple
 
-from oneleader.modelcheck.liveness.phases import WRONG, Phase
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state, list_subjects
+from oneleader.modelcheck.liveness.phases import FAULT_STEPS, Phase
 from oneleader.modelcheck.liveness.survivors import is_least_quorum
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
@@ -15,7 +18,6 @@ from oneleader.modelcheck.semantics.reference import (
     is_paused,
     list_successors,
     process_state,
-    take_initial_step,
 )
 from oneleader.spec.protocol import Expression, Property
 
@@ -35,15 +37,25 @@ def ignore_progress() -> None:
     """Do nothing. This callback never stops a search."""
 
 
-def find_reachable_states(model: Model, watched: VisitCallback = ignore_progress) -> dict[State, State | None]:
+def limit_visits(limit: int, where: str = "from here") -> VisitCallback:
+    """Return a callback that rejects a counterexample if verifying it takes more than `limit` states."""
+    visits = count(1)
+
+    def count_visit() -> None:
+        if next(visits) > limit:
+            raise InvalidCounterexampleError(f"too many states to verify: more than {limit:,} are reachable {where}")
+
+    return count_visit
+
+
+def find_reachable_states(model: Model, on_visit: VisitCallback = ignore_progress) -> dict[State, State | None]:
     """Return the states of a prepared model that are reachable within the check's bounds, mapped to their parents."""
     faulty = with_faulty_phase_bounds(model)
-    start = take_initial_step(faulty).state
-    assert start is not None
+    start = get_initial_state(faulty)
     parents: dict[State, State | None] = {start: None}
     waiting = [start]
     for state in waiting:
-        watched()
+        on_visit()
         for successor in list_successors(faulty, state):
             after = successor.state
             if after is not None and successor.beyond is None and after not in parents:
@@ -56,7 +68,7 @@ def iter_stable_steps(model: Model, state: State, phase: Phase) -> Iterator[Succ
     """Yield the steps of a fault-free phase. Runtime errors are omitted, but steps that exceed a bound are not."""
     for successor in list_successors(model, state):
         step = successor.step
-        if successor.failure is not None or step.kind in WRONG:
+        if successor.failure is not None or step.kind in FAULT_STEPS:
             continue
         if step.kind is StepKind.RECOVER and phase is not Phase.CALM:
             continue
@@ -64,13 +76,13 @@ def iter_stable_steps(model: Model, state: State, phase: Phase) -> Iterator[Succ
         if phase is Phase.CUT_OFF and packet is not None and not process_state(model, state, packet.sender).up:
             continue
         if phase in (Phase.LEFT, Phase.CUT_OFF) and successor.state is not None:
-            successor = successor._replace(state=without_what_goes_nowhere(model, successor.state))
+            successor = successor._replace(state=drop_undeliverable(model, successor.state))
             if successor.state == state:
                 continue
         yield successor
 
 
-def without_what_goes_nowhere(model: Model, state: State) -> State:
+def drop_undeliverable(model: Model, state: State) -> State:
     """Return the state without the links to processes that are permanently down."""
     return state._replace(
         links=frozenset(link for link in state.links if process_state(model, state, link.receiver).up)
@@ -86,17 +98,17 @@ def crash_and_heal(model: Model, state: State, gone: Sequence[Name]) -> State:
         )
         for kind, names, of_kind in zip(model.protocol.kinds, model.names, state.processes, strict=True)
     )
-    return without_what_goes_nowhere(model, state._replace(processes=processes, sides=()))
+    return drop_undeliverable(model, state._replace(processes=processes, sides=()))
 
 
 def begin_stable_phase(model: Model, claim: Property, state: State, gone: Sequence[Name], phase: Phase) -> State | None:
     """Return the start state of the fault-free phase, or None if the property does not apply to `state`."""
     if phase is Phase.CALM:
         return state
-    return crash_and_heal(model, state, gone) if is_asked(model, claim, state, gone) else None
+    return crash_and_heal(model, state, gone) if is_covered_state(model, claim, state, gone) else None
 
 
-def is_asked(model: Model, claim: Property, state: State, gone: Sequence[Name]) -> bool:
+def is_covered_state(model: Model, claim: Property, state: State, gone: Sequence[Name]) -> bool:
     """Return whether the property applies to a state when the processes in `gone` are permanently down.
 
     It does not apply if another process is down or paused too. That process comes back in a later state, which is
@@ -116,12 +128,12 @@ def are_survivors_running(model: Model, state: State, gone: Sequence[Name] = ())
 
 def holds(model: Model, claim: Property, goal: Expression, state: State) -> bool:
     """Return whether a goal holds in a state, for all processes that the property is about."""
-    subjects = [None] if claim.about is None else list(model.names[model.kind_index[claim.about]])
+    subjects = list_subjects(model, claim)
     return all(bool(evaluate(goal, build_property_scope(model, state, me))) for me in subjects)
 
 
 def explore_from(
-    seeds: Sequence[State], step: Callable[[State], Iterator[Successor]], watched: VisitCallback = ignore_progress
+    seeds: Sequence[State], step: Callable[[State], Iterator[Successor]], on_visit: VisitCallback = ignore_progress
 ) -> tuple[dict[State, list[State]], set[State]]:
     """Return the successors of every state reachable from `seeds`, and the states with a step that exceeds a bound."""
     successors: dict[State, list[State]] = {}
@@ -132,7 +144,7 @@ def explore_from(
         if state in successors:
             continue
         successors[state] = []
-        watched()
+        on_visit()
         for successor in step(state):
             if successor.beyond is not None:
                 cut.add(state)
@@ -140,6 +152,11 @@ def explore_from(
                 successors[state].append(successor.state)
                 waiting.append(successor.state)
     return successors, cut
+
+
+def find_blocking_bounds(states: Iterable[State], step: Callable[[State], Iterator[Successor]]) -> set[str]:
+    """Return the bounds that the steps of the states exceed."""
+    return {successor.beyond for state in states for successor in step(state) if successor.beyond is not None}
 
 
 def find_ancestors(successors: dict[State, list[State]], targets: set[State]) -> set[State]:
@@ -171,7 +188,7 @@ def classify_recovery(
     claim: Property,
     phase: Phase = Phase.CALM,
     gone: Sequence[Sequence[Name]] = ((),),
-    watched: VisitCallback = ignore_progress,
+    on_visit: VisitCallback = ignore_progress,
 ) -> RecoveryClasses:
     """Classify the reachable states of a prepared model by whether the goal is reachable from them.
 
@@ -183,11 +200,11 @@ def classify_recovery(
     """
     seeds = [
         seed
-        for state in find_reachable_states(model, watched)
+        for state in find_reachable_states(model, on_visit)
         for group in gone
         if (seed := begin_stable_phase(model, claim, state, group, phase)) is not None
     ]
-    successors, cut = explore_from(seeds, lambda state: iter_stable_steps(model, state, phase), watched)
+    successors, cut = explore_from(seeds, lambda state: iter_stable_steps(model, state, phase), on_visit)
     goals = {state for state in successors if holds(model, claim, claim.expression, state)}
     good = find_ancestors(successors, goals)
     lost = find_ancestors(successors, cut)

@@ -10,23 +10,24 @@ Without a quorum, it is checked in all steady states that any run can reach afte
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from functools import partial
 from typing import NamedTuple
 
-from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state, is_channel_bound, list_subjects
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.reference_bounded_response import is_of_a_link
 from oneleader.modelcheck.liveness.reference_recovers import (
     VisitCallback,
     explore_from,
     find_ancestors,
+    find_blocking_bounds,
     find_reachable_states,
     ignore_progress,
     iter_stable_steps,
 )
-from oneleader.modelcheck.liveness.stays_outcome import BEHIND, RESTLESS, SETTLES, WAVERS
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State, StepKind, Successor
-from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors, take_initial_step
+from oneleader.modelcheck.semantics.reference import advance_clocks, list_successors
 from oneleader.spec.protocol import Property
 
 
@@ -50,44 +51,38 @@ def iter_timely_steps(model: Model, state: State) -> Iterator[Successor]:
 
 
 def is_steady(
-    model: Model, claim: Property, subject: Name, state: State, watched: VisitCallback = ignore_progress
+    model: Model, claim: Property, subject: Name, state: State, on_visit: VisitCallback = ignore_progress
 ) -> tuple[bool, set[str]]:
     """Return whether a state is steady with the condition true throughout, and the bounds that leave this unknown."""
 
-    def onwards(item: State) -> Iterator[Successor]:
+    def list_steps(item: State) -> Iterator[Successor]:
         if not is_true(model, claim, subject, item):
             raise _ConditionFalseError
         return iter_stable_steps(model, item, Phase.CALM)
 
     try:
-        ahead, cut = explore_from([state], onwards, watched)
+        successors, cut = explore_from([state], list_steps, on_visit)
     except _ConditionFalseError:
         return False, set()
-    bounds = {
-        item.beyond
-        for beside in cut
-        for item in iter_stable_steps(model, beside, Phase.CALM)
-        if item.beyond is not None
-    }
-    return not cut and len(find_ancestors(ahead, {state})) == len(ahead), bounds
+    bounds = find_blocking_bounds(cut, list_steps)
+    return not cut and len(find_ancestors(successors, {state})) == len(successors), bounds
 
 
 def find_steady_states(
-    model: Model, claim: Property, subject: Name, watched: VisitCallback = ignore_progress
+    model: Model, claim: Property, subject: Name, on_visit: VisitCallback = ignore_progress
 ) -> tuple[set[State], set[str]]:
     """Return the steady states in which the condition holds for a process, and the bounds that blocked steps."""
-    start = take_initial_step(model).state
-    assert start is not None
-    reached, cut = explore_from([start], lambda item: iter_timely_steps(model, item), watched)
-    bounds = {item.beyond for state in cut for item in iter_timely_steps(model, state) if item.beyond is not None}
+    start = get_initial_state(model)
+    reached, cut = explore_from([start], lambda item: iter_timely_steps(model, item), on_visit)
+    bounds = find_blocking_bounds(cut, partial(iter_timely_steps, model))
     steady: set[State] = set()
     for state in reached:
         if state in steady:
             continue
-        rests, beyond = is_steady(model, claim, subject, state, watched)
+        rests, beyond = is_steady(model, claim, subject, state, on_visit)
         bounds |= beyond
         if rests:
-            steady |= explore_from([state], lambda item: iter_stable_steps(model, item, Phase.CALM), watched)[0].keys()
+            steady |= explore_from([state], lambda item: iter_stable_steps(model, item, Phase.CALM), on_visit)[0].keys()
     return steady, bounds
 
 
@@ -99,7 +94,7 @@ class StaysOutcome(NamedTuple):
     blocking_bounds: set[str]
 
 
-def check_stays_with_quorum(model: Model, claim: Property, watched: VisitCallback = ignore_progress) -> StaysOutcome:
+def check_stays_with_quorum(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> StaysOutcome:
     """Check a `stays` with a quorum for the first spared process.
 
     Returns:
@@ -107,14 +102,14 @@ def check_stays_with_quorum(model: Model, claim: Property, watched: VisitCallbac
             and the bounds that blocked steps.
     """
     subject = model.spared[0]
-    seeds, bounds = find_steady_states(model, claim, subject, watched)
+    seeds, bounds = find_steady_states(model, claim, subject, on_visit)
 
-    def onwards(state: State) -> Iterator[Successor]:
+    def list_steps(state: State) -> Iterator[Successor]:
         return (item for item in list_successors(model, state) if item.failure is None)
 
-    ahead, cut = explore_from(list(seeds), onwards, watched)
-    bounds |= {item.beyond for state in cut for item in onwards(state) if item.beyond is not None}
-    return StaysOutcome(bool(seeds), any(not is_true(model, claim, subject, item) for item in ahead), bounds)
+    successors, cut = explore_from(list(seeds), list_steps, on_visit)
+    bounds |= find_blocking_bounds(cut, list_steps)
+    return StaysOutcome(bool(seeds), any(not is_true(model, claim, subject, item) for item in successors), bounds)
 
 
 # Without a quorum ----------------------------------------------------------------------------------------------------
@@ -127,50 +122,41 @@ def iter_steady_steps(model: Model, state: State) -> Iterator[Successor]:
     """
     for successor in iter_stable_steps(model, state, Phase.CALM):
         if successor.step.kind is not StepKind.INPUT and (
-            successor.beyond is None or not is_of_a_link(successor.beyond)
+            successor.beyond is None or not is_channel_bound(successor.beyond)
         ):
             yield successor
 
 
-def check_stays_without_quorum(
-    model: Model, claim: Property, watched: VisitCallback = ignore_progress
-) -> tuple[bool | None, str]:
-    """Check a `stays` without a quorum, and return the verdict and its reason."""
-    subjects = [None] if claim.about is None else list(model.names[model.kind_index[claim.about]])
+def check_stays_without_quorum(model: Model, claim: Property, on_visit: VisitCallback = ignore_progress) -> Reason:
+    """Check a `stays` without a quorum."""
+    subjects = list_subjects(model, claim)
     states, _ = explore_from(
-        list(find_reachable_states(model, watched)),
+        list(find_reachable_states(model, on_visit)),
         lambda source: iter_stable_steps(model, source, Phase.CALM),
-        watched,
+        on_visit,
     )
-    ahead, cut = explore_from(list(states), lambda source: iter_steady_steps(model, source), watched)
-    reasons = set[str]()
-    true = False
-    for part in iter_components(ahead):
-        if any(after not in part for state in part for after in ahead[state]):
-            continue
+    successors, cut = explore_from(list(states), lambda source: iter_steady_steps(model, source), on_visit)
+    reasons: set[Reason] = set()
+    for part in iter_bottom_components(successors):
         if part & cut or not lets_time_pass(model, part):
-            reasons.add(BEHIND if part & cut else HELD_UP)
+            reasons.add(Reason.STEADY_STATE_BEYOND_BOUNDS if part & cut else Reason.TIMELOCK)
             continue
         for subject in subjects:
             values = {bool(evaluate(claim.expression, build_property_scope(model, state, subject))) for state in part}
-            true |= True in values
-            if len(values) > 1:
-                reasons.add(WAVERS)
-    if WAVERS in reasons:
-        return False, WAVERS
-    if reasons:
-        return None, BEHIND if BEHIND in reasons else HELD_UP
-    return (True, SETTLES) if true else (None, RESTLESS)
+            if True in values:
+                reasons.add(Reason.FLAPS if False in values else Reason.STABILIZES)
+    worst_first = (Reason.FLAPS, Reason.STEADY_STATE_BEYOND_BOUNDS, Reason.TIMELOCK, Reason.STABILIZES)
+    return next((reason for reason in worst_first if reason in reasons), Reason.NO_STEADY_STATE)
 
 
-def iter_components(ahead: dict[State, list[State]]) -> Iterator[set[State]]:
-    """Yield the SCCs of a graph that is given as successor lists."""
+def iter_bottom_components(successors: dict[State, list[State]]) -> Iterator[set[State]]:
+    """Yield the bottom SCCs of a graph that is given as successor lists."""
     import networkx as nx  # slow to import, and native checks use only other parts of this module
 
     graph: nx.DiGraph[State] = nx.DiGraph()
-    graph.add_nodes_from(ahead)
-    graph.add_edges_from((state, after) for state, following in ahead.items() for after in following)
-    yield from nx.strongly_connected_components(graph)
+    graph.add_nodes_from(successors)
+    graph.add_edges_from((state, after) for state, following in successors.items() for after in following)
+    yield from nx.attracting_components(graph)
 
 
 def lets_time_pass(model: Model, part: Collection[State]) -> bool:

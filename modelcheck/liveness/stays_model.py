@@ -5,16 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.liveness.model_preparation import get_initial_state, raise_caps
 from oneleader.modelcheck.liveness.survivors import find_minimal_quorums, list_quorum_complements
 from oneleader.modelcheck.semantics.model import Model, Name
-from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.modelcheck.semantics.renaming import begin_alike
 from oneleader.modelcheck.semantics.timed import with_time
-from oneleader.spec.protocol import Bound, FaultKind, Network, OnInput, Property, Timing
+from oneleader.spec.protocol import FaultKind, Network, OnInput, Property, Timing
 
 IN_ORDER = Network(loss=True, duplication=False, reordering=False)
-IN_FORCE = frozenset((FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS, FaultKind.DRIFT))
+STAYS_FAULTS = frozenset((FaultKind.RESTART, FaultKind.CRASH, FaultKind.DISK_LOSS, FaultKind.DRIFT))
 """The faults that may affect processes outside the quorum, and clock drift, which affects all of them.
 
 Partitions are covered by message loss, and no process is paused.
@@ -31,8 +30,7 @@ def iter_protected_quorums(model: Model, claim: Property) -> Iterator[tuple[Name
     """
     assert claim.about is not None and claim.quorum_of is not None
     of_quorum = model.names[model.kind_index[claim.quorum_of]]
-    start = take_initial_step(model).state
-    assert start is not None
+    start = get_initial_state(model)
     for subject in model.names[model.kind_index[claim.about]]:
         if claim.quorum_is_own:
             quorums = find_minimal_quorums(model, start, subject)
@@ -50,7 +48,7 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
     assert claim.within is not None
     written = model.protocol.written or model.protocol
     timing = replace(written.timing or Timing(claim.within), tick=claim.within, delay=claim.within)
-    faults = tuple(fault for fault in model.faults if fault.kind in IN_FORCE)
+    faults = tuple(fault for fault in model.faults if fault.kind in STAYS_FAULTS)
     protocol = replace(
         written,
         timing=timing,
@@ -59,11 +57,10 @@ def build_stays_model(model: Model, claim: Property, spared: tuple[Name, ...], *
         handlers=tuple(handler for handler in written.handlers if not isinstance(handler.event, OnInput)),
     )
     timed = with_time(protocol, IN_ORDER, faults)
-    bounds = tuple(Bound(kind, name, model.caps.variables[kind, name]) for kind, name in model.caps.declared)
     return Model(
         timed,
         model.sizes,
-        compute_caps(timed, model.sizes, bounds),
+        raise_caps(model, 0, timed),
         IN_ORDER,
         faults,
         max(model.channel, MIN_LINK_CAPACITY),

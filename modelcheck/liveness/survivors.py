@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from itertools import combinations
 
+from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.semantics.evaluate import build_property_scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.properties import is_quorum
@@ -79,3 +80,19 @@ def is_quorum_to(model: Model, state: State, asker: Name, some: Collection[Name]
     definition = model.protocol.definition(QUORUM)
     given = {definition.parameters[0].identity: frozenset(name.number for name in some)}
     return bool(evaluate(definition.body, replace(build_property_scope(model, state, asker), locals=given)))
+
+
+def list_crash_groups(model: Model, claim: Property) -> tuple[Sequence[tuple[Name, ...]], Phase]:
+    """Return the groups of processes that may be permanently down, and the phase that applies then.
+
+    Usually the only group is the empty one. That is also the case if there is no quorum, or if it needs every process.
+    """
+    groups = list_crashable_groups(model, claim)
+    # In a timed model, time waits for a message at its maximum delay, so it must arrive even if its sender is down.
+    left = Phase.LEFT if model.protocol.timed else Phase.CUT_OFF
+    return (groups, left) if any(groups) else (((),), Phase.CALM)
+
+
+def count_max_down(model: Model, claim: Property) -> int:
+    """Return the largest number of processes that may be permanently down."""
+    return max(map(len, list_crashable_groups(model, claim)), default=0)

@@ -19,7 +19,7 @@ from oneleader.modelcheck.native.labels import Action, ActionKind
 from oneleader.spec.protocol import Clocks
 
 
-def needs_nobody(clocks: Clocks, action: Action) -> bool:
+def is_forced(clocks: Clocks, action: Action) -> bool:
     """Return whether an action is forced, which means that time may wait for it."""
     if action.sort is ActionKind.RETURN:
         return action.process is not None and any(

@@ -46,7 +46,7 @@ class UnreachabilityAnalysis:
             isinstance(part, ir.MessageQuantification | ir.LeaderQuantification | ir.Next) for part in parts
         )
 
-    def is_shown(self, state: State, gone: Collection[Name] = ()) -> bool:
+    def is_unreachable(self, state: State, gone: Collection[Name] = ()) -> bool:
         """Return whether the goal is provably false in `state` and in all states that can follow it.
 
         The processes in `gone` are permanently down and disconnected.

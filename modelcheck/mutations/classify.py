@@ -16,7 +16,6 @@ from oneleader.modelcheck.diff.describe import explain_divergence
 from oneleader.modelcheck.diff.result import SearchResult
 from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem
-from oneleader.modelcheck.liveness.check import limit_of
 from oneleader.modelcheck.mutations.mutants import Mutation
 from oneleader.modelcheck.mutations.refinement import REFINES, Core
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED, limit_optimization
@@ -275,7 +274,7 @@ def _search_in_two_stages(
 def _is_cut(exploration: Exploration) -> bool:
     """Return whether the exploration ran out of memory."""
     status = exploration.outcome and exploration.outcome.status
-    return Status.MEMORY in (status, *map(limit_of, exploration.liveness))
+    return Status.MEMORY in (status, *(result.reached_limit for result in exploration.liveness))
 
 
 def _report_violation(verdict: Verdict) -> KilledMutant:
@@ -313,4 +312,4 @@ def _classify_inconclusive(verdict: Verdict) -> KilledMutant | None:
 def _is_complete(exploration: Exploration) -> bool:
     """Return whether the exploration finished without reaching a resource limit."""
     searched = exploration.outcome is not None and exploration.outcome.status is Status.EXHAUSTED
-    return searched and all(limit_of(result) is None for result in exploration.liveness)
+    return searched and all(result.reached_limit is None for result in exploration.liveness)

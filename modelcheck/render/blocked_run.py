@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.liveness.blocked_run import CHANNEL, BlockedRun
-from oneleader.modelcheck.liveness.check import Future
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
+from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult, RecoversResult
 from oneleader.modelcheck.render.layout import format_section, join_words
 from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
@@ -17,17 +15,17 @@ from oneleader.spec.show import show
 LIMIT_RETRIES = "Limit the retries in the spec, for example with a counter, so that the search ends before the bound."
 
 
-def format_blocked_run(model: Model, result: Future) -> Iterator[str]:
+def format_blocked_run(model: Model, result: LivenessResult) -> Iterator[str]:
     """Yield the lines of the run that reached a bound, if the result has one."""
-    if not isinstance(result, RecoversResult | LeadsToResult) or (run := result.blocked_run) is None:
+    if (run := result.blocked_run) is None:
         return
     lines = [f"{number}. {step}" for number, step in enumerate(run.steps, 1)]
     if run.stabilizes_after is not None:
-        gone = f", with {join_words(map(str, run.gone))} permanently down" if run.gone else ""
+        gone = f", with {join_words(map(str, run.crashed))} permanently down" if run.crashed else ""
         raised = ""
-        if result.more and model.caps.declared:
+        if result.raised_by and model.caps.declared:
             names = join_words(dict.fromkeys(name for _, name in model.caps.declared))
-            raised = f"; the bound on {names} is raised by {result.more} to leave room for recovery"
+            raised = f"; the bound on {names} is raised by {result.raised_by} to leave room for recovery"
         if isinstance(result, RecoversResult) and result.extra_capacity:
             raised += f"; channels now hold {result.extra_capacity} more"
         lines.insert(run.stabilizes_after, f"(no faults from here on{gone}{raised})")
@@ -40,7 +38,7 @@ def format_blocked_run(model: Model, result: Future) -> Iterator[str]:
     yield from format_section("Blocked run", [heading, *lines])
 
 
-def suggest_for_bound(result: Future) -> Iterator[str]:
+def suggest_for_bound(result: LivenessResult) -> Iterator[str]:
     """Yield what to try next. A higher bound is suggested only if nothing indicates that it would be reached too."""
     name = result.claim.name
     if isinstance(result, RecoversResult) and result.blocked_run is not None:

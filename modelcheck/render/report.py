@@ -7,11 +7,14 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
-from oneleader.modelcheck.liveness.check import Future
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    LivenessResult,
+    RecoversResult,
+    StaysResult,
+)
+from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count
 from oneleader.modelcheck.search.checks import describe_sizes
@@ -139,7 +142,7 @@ def format_exploration(
         yield f"    {remark}"
 
 
-def _format_liveness(result: Future, measured: bool) -> Iterator[str]:
+def _format_liveness(result: LivenessResult, measured: bool) -> Iterator[str]:
     """Yield the result and statistics of a liveness property."""
     duration = f"; {result.seconds:.2f} s" if measured else ""
     yield f"    {result.claim.kind.value} {result.claim.name}:"
@@ -165,7 +168,7 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
         yield from _format_down_processes(result)
         yield f"      after faults stop, without using older messages; proved with a recovery schedule{duration}"
         return
-    states = f"{result.asked:,} states" + (" up to symmetry" if result.symmetric else "")
+    states = f"{result.start_states:,} states" + (" up to symmetry" if result.symmetric else "")
     if result.holds:
         yield f"      the goal is reachable from all {states}"
     if result.needs_old_messages:
@@ -173,14 +176,15 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
         yield from (f"        {number}. {step}" for number, step in enumerate(result.run_without_old_messages, 1))
     elif result.needs_old_messages is None:
         yield "      assuming that old messages can still arrive; whether it needs them is unknown"
-    if result.lost:
-        yield f"      the goal is unreachable from {result.lost:,} of {states}"
-    if result.cut:
-        yield f"      no path to the goal was found from {result.cut:,} of {states} within {', '.join(result.bounds)}"
+    if result.failing_states:
+        yield f"      the goal is unreachable from {result.failing_states:,} of {states}"
+    if result.blocked_states:
+        bounds = ", ".join(result.bounds)
+        yield f"      no path to the goal was found from {result.blocked_states:,} of {states} within {bounds}"
     yield from _format_down_processes(result)
-    engine = "native" if result.native else "python"
+    raised = _format_raised_bounds(result.raised_by)
     capacity = f", channel capacity raised by {result.extra_capacity}" if result.extra_capacity else ""
-    yield f"      after faults stop, {_format_raised_bounds(result.more)}{capacity}; engine: {engine}{duration}"
+    yield f"      after faults stop, {raised}{capacity}; engine: {result.engine}{duration}"
 
 
 def _format_down_processes(result: RecoversResult | BoundedResponseResult) -> Iterator[str]:
@@ -193,28 +197,28 @@ def _format_down_processes(result: RecoversResult | BoundedResponseResult) -> It
         yield f"      with all {kind}s but one {away}, for any choice of survivor"
     elif result.claim.quorum_is_own:
         yield f"      with any {kind}s {away}, as long as every survivor regards the survivors as a quorum"
-    elif result.gone:
-        gone = f"any {result.gone} {kind}s" if result.gone > 1 else f"any one {kind}"
+    elif result.max_down:
+        gone = f"any {result.max_down} {kind}s" if result.max_down > 1 else f"any one {kind}"
         yield f"      with {gone} {away}, as long as a quorum remains"
     else:
         yield f"      with all {kind}s up, because no smaller set is a quorum"
 
 
 def _format_bounded_response(result: BoundedResponseResult, duration: str) -> Iterator[str]:
-    states = f"{result.asked:,} states" + (" up to symmetry" if result.symmetric else "")
-    yield f"      {result.reason}"
-    yield f"      {f'from {result.never:,} of' if result.never else 'checked from'} {states}"
+    states = f"{result.start_states:,} states" + (" up to symmetry" if result.symmetric else "")
+    yield f"      {result.describe()}"
+    yield f"      {f'from {result.failing_states:,} of' if result.failing_states else 'checked from'} {states}"
     yield from _format_down_processes(result)
     yield "      measured from when faults stop and all remaining processes are up, connected and not paused"
-    for line in result.times:
+    for line in result.timing:
         yield f"      {line}"
     if result.bounds:
         yield f"      reached {', '.join(result.bounds)}; runs beyond that may take longer"
-    yield f"      {_format_raised_bounds(result.more)}; engine: {result.engine}{duration}"
+    yield f"      {_format_raised_bounds(result.raised_by)}; engine: {result.engine}{duration}"
 
 
 def _format_leads_to(result: LeadsToResult, duration: str) -> Iterator[str]:
-    yield f"      {result.reason}"
+    yield f"      {result.describe()}"
     yield f"      fairness: {result.fairness}" if str(result.fairness) else "      no fairness assumption"
     if result.bounds:
         caveat = "; runs beyond that are not covered" if result.holds else ""
@@ -223,12 +227,13 @@ def _format_leads_to(result: LeadsToResult, duration: str) -> Iterator[str]:
         names = ", ".join(result.rebased)
         yield f"      {names}: stored relative to the smallest value, so the bound limits the gap between values"
     size = f"{result.states:,} states without symmetry, {result.steps:,} steps; " if result.states else ""
-    calm = f"{_format_raised_bounds(result.more)} after faults stop; " if result.fairness.calm else ""
+    calm = f"{_format_raised_bounds(result.raised_by)} after faults stop; " if result.fairness.calm else ""
     yield f"      {size}{calm}engine: {result.engine}{duration}"
 
 
 def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
-    yield f"      {result.reason}{f', {result.network_assumption}' if result.network_assumption else ''}"
+    assumption = f", while {describe_network_assumption(result.spared, result.claim)}" if result.claim.quorum_of else ""
+    yield f"      {result.describe()}{assumption}"
     if result.states:
         others = (
             "all other messages may be lost, and other processes may fail; "
@@ -236,7 +241,7 @@ def _format_stays(result: StaysResult, duration: str) -> Iterator[str]:
             else ""
         )
         yield f"      {others}{result.states:,} states without symmetry"
-    for line in result.times:
+    for line in result.timing:
         yield f"      {line}"
     for bound in result.bounds:
         yield f"      the bound {bound} was reached; runs that exceed it are not covered"

@@ -10,11 +10,14 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
-from oneleader.modelcheck.liveness.check import Future
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult, describe_network_assumption
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    LivenessResult,
+    RecoversResult,
+    StaysResult,
+)
+from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.blocked_run import format_blocked_run, suggest_for_bound
 from oneleader.modelcheck.render.labels import (
     describe_timers,
@@ -218,7 +221,7 @@ def _list_own_assumptions(
 ) -> Iterator[str]:
     """Yield what one property assumes about time and the network, beyond the assumptions of its model."""
     name = result.claim.name
-    yield from (f"for {name}: {line}" for line in result.times if line not in common)
+    yield from (f"for {name}: {line}" for line in result.timing if line not in common)
     if isinstance(result, StaysResult) and result.spared:
         yield f"for {name} with {sizes}: {describe_network_assumption(result.spared, result.claim)}"
 
@@ -232,7 +235,7 @@ def _list_measurements(columns: dict[Column, list[Exploration]]) -> Iterator[str
                 by_name.setdefault(result.claim.name, []).append(result)
         for name, results in by_name.items():
             if all(result.holds for result in results):
-                yield f"{name}, {column.sizes}: {max(results, key=lambda result: result.latest or 0).reason}"
+                yield f"{name}, {column.sizes}: {max(results, key=lambda result: result.latest or 0).describe()}"
 
 
 def _find_old_message_users(explorations: Sequence[Exploration]) -> dict[str, bool]:
@@ -329,10 +332,10 @@ def _find_properties(explorations: Sequence[Exploration], wanted: Result) -> set
     return {result.name for search in explorations for result in search.properties if result.result is wanted}
 
 
-def _select_blocked_results(explorations: Sequence[Exploration]) -> list[tuple[Model, Future]]:
+def _select_blocked_results(explorations: Sequence[Exploration]) -> list[tuple[Model, LivenessResult]]:
     """Return the first result of each property that is unknown because of a bound, unless another model violates it."""
     violated = _find_properties(explorations, Result.VIOLATED)
-    first: dict[str, tuple[Model, Future]] = {}
+    first: dict[str, tuple[Model, LivenessResult]] = {}
     for exploration in explorations:
         for result in exploration.liveness:
             if result.stopped is None and result.bounds and not result.holds and result.claim.name not in violated:
@@ -340,7 +343,7 @@ def _select_blocked_results(explorations: Sequence[Exploration]) -> list[tuple[M
     return list(first.values())
 
 
-def _list_next_steps(verdicts: Sequence[Verdict], blocked: Sequence[tuple[Model, Future]]) -> Iterator[str]:
+def _list_next_steps(verdicts: Sequence[Verdict], blocked: Sequence[tuple[Model, LivenessResult]]) -> Iterator[str]:
     for _, result in blocked:
         yield from suggest_for_bound(result)
     for verdict in verdicts:

@@ -7,10 +7,13 @@ from typing import Any
 from msgspec import UNSET
 
 from oneleader.modelcheck.base.outcome import Outcome
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
-from oneleader.modelcheck.liveness.check import Future
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    LivenessResult,
+    RecoversResult,
+    StaysResult,
+)
 from oneleader.modelcheck.render.json_parts import (
     network_part,
     sizes_of,
@@ -132,76 +135,50 @@ def _convert_property(finding: PropertyResult) -> PropertyFound:
     )
 
 
-def _convert_liveness(finding: Future) -> Recovers | LeadsTo | Stays:
+def _convert_liveness(result: LivenessResult) -> Recovers | LeadsTo | Stays:
     """Convert the result of a liveness property. Its counterexample, if any, is stored with the exploration."""
-    stopped = None if finding.stopped is None else finding.stopped.name.lower()
-    if isinstance(finding, StaysResult):
+    common: dict[str, Any] = {
+        "property": result.claim.name,
+        "kind": result.claim.kind,
+        "stopped": None if result.stopped is None else result.stopped.name.lower(),
+        "bounds": list(result.bounds),
+        "seconds": result.seconds,
+        "engine": "proof" if isinstance(result, RecoversResult) and result.is_proved else result.engine,
+        "holds": result.holds,
+    }
+    if isinstance(result, StaysResult):
         return Stays(
-            property=finding.claim.name,
-            kind=finding.claim.kind,
-            stopped=stopped,
-            bounds=list(finding.bounds),
-            seconds=finding.seconds,
-            engine=finding.engine,
-            holds=finding.holds,
-            reason=finding.reason,
-            spared=[str(name) for name in finding.spared],
-            within_ms=finding.claim.within,
-            times=list(finding.times),
-            states=finding.states,
+            **common,
+            reason=result.describe(),
+            spared=[str(name) for name in result.spared],
+            within_ms=result.claim.within,
+            times=list(result.timing),
+            states=result.states,
         )
-    if isinstance(finding, BoundedResponseResult):
-        return Recovers(
-            property=finding.claim.name,
-            kind=finding.claim.kind,
-            stopped=stopped,
-            raised_by=finding.more,
-            bounds=list(finding.bounds),
-            seconds=finding.seconds,
-            engine=finding.engine,
-            holds=finding.holds,
-            symmetric=finding.symmetric,
-            asked=finding.asked,
-            explored=finding.explored,
-            out_of_reach=finding.never,
-            not_found=finding.cut,
-            gone=finding.gone,
-            within_ms=finding.limit,
-            latest_ms=UNSET if finding.stopped is not None else finding.latest,
-            times=list(finding.times),
-        )
-    if isinstance(finding, LeadsToResult):
+    if isinstance(result, LeadsToResult):
         return LeadsTo(
-            property=finding.claim.name,
-            kind=finding.claim.kind,
-            stopped=stopped,
-            raised_by=finding.more,
-            bounds=list(finding.bounds),
-            seconds=finding.seconds,
-            engine=finding.engine,
-            holds=finding.holds,
-            reason=finding.reason,
-            fairness=str(finding.fairness),
-            states=finding.states,
-            steps=finding.steps,
-            rebased=list(finding.rebased),
+            **common,
+            raised_by=result.raised_by,
+            reason=result.describe(),
+            fairness=str(result.fairness),
+            states=result.states,
+            steps=result.steps,
+            rebased=list(result.rebased),
         )
+    if isinstance(result, BoundedResponseResult):
+        latest = UNSET if result.stopped is not None else result.latest
+        common |= {"within_ms": result.limit, "latest_ms": latest, "times": list(result.timing)}
+    elif result.holds:
+        common["needs_old_messages"] = result.needs_old_messages
     return Recovers(
-        property=finding.claim.name,
-        kind=finding.claim.kind,
-        stopped=stopped,
-        raised_by=finding.more,
-        bounds=list(finding.bounds),
-        seconds=finding.seconds,
-        engine="proof" if finding.is_proved else "native" if finding.native else "python",
-        holds=finding.holds if finding.holds or finding.lost else None,
-        symmetric=finding.symmetric,
-        asked=finding.asked,
-        explored=finding.explored,
-        out_of_reach=finding.lost,
-        not_found=finding.cut,
-        gone=finding.gone,
-        needs_old_messages=finding.needs_old_messages if finding.holds else UNSET,
+        **common,
+        raised_by=result.raised_by,
+        symmetric=result.symmetric,
+        asked=result.start_states,
+        explored=result.states,
+        out_of_reach=result.failing_states,
+        not_found=result.blocked_states,
+        gone=result.max_down,
     )
 
 

@@ -6,11 +6,13 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, bound_omission_probability, describe_probability
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
-from oneleader.modelcheck.liveness.check import Future, limit_of
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
-from oneleader.modelcheck.liveness.stays_outcome import StaysResult
+from oneleader.modelcheck.liveness.results import (
+    BoundedResponseResult,
+    LeadsToResult,
+    LivenessResult,
+    RecoversResult,
+    StaysResult,
+)
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, PropertyResult, Result
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
@@ -62,7 +64,7 @@ def decide_exploration(
 
 
 def iter_property_results(
-    model: Model, outcome: Outcome, apart: bool, liveness: tuple[Future, ...]
+    model: Model, outcome: Outcome, apart: bool, liveness: tuple[LivenessResult, ...]
 ) -> Iterator[PropertyResult]:
     complete = outcome.status is Status.EXHAUSTED
     hits = {hit.checked.name: hit for hit in outcome.hits}
@@ -103,7 +105,9 @@ def _list_excluded_faults(declared: ir.Property | None) -> tuple[str, ...]:
     return () if declared is None else tuple(sorted(kind.value for kind in declared.without))
 
 
-def with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_spread: bool) -> tuple[Answer, str]:
+def with_futures(
+    liveness: tuple[LivenessResult, ...], answer: Answer, reason: str, is_spread: bool
+) -> tuple[Answer, str]:
     """Combine the safety answer with the liveness results, and return the worst answer with its reason."""
     for result in liveness:
         if result.is_violated:
@@ -114,29 +118,24 @@ def with_futures(liveness: tuple[Future, ...], answer: Answer, reason: str, is_s
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}; {note}"
         if result.stopped is not None:
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}"
-        if isinstance(result, LeadsToResult | BoundedResponseResult | StaysResult) and result.holds is None:
-            retry_status = limit_of(result)
-            limit = "" if retry_status is None else f"; with higher bounds, {STOPPED[retry_status]}"
-            return Answer.UNKNOWN, f"{result.claim.name}: {result.reason}{_format_bounds(result.bounds)}{limit}"
-        if isinstance(result, RecoversResult) and result.cut:
-            states = "1 state" if result.cut == 1 else f"{result.cut:,} of {result.asked:,} states"
-            return (
-                Answer.UNKNOWN,
-                f"{result.claim.name}: no path to the goal was found from {states}{_format_bounds(result.bounds)}",
-            )
+        if result.holds is None:
+            limit = "" if result.stopped_later is None else f"; with higher bounds, {STOPPED[result.stopped_later]}"
+            return Answer.UNKNOWN, f"{result.claim.name}: {result.describe()}{_format_bounds(result.bounds)}{limit}"
     return answer, reason
 
 
-def _describe_violation(result: Future) -> str:
+def _describe_violation(result: LivenessResult) -> str:
     match result:
         case RecoversResult():
-            return f"the goal becomes unreachable after {_format_steps(len(result.trace or ()))}"
+            return f"{result.describe()} after {_format_steps(len(result.trace or ()))}"
         case LeadsToResult() if not str(result.fairness):
             return "a run never reaches the goal, and the spec has no fairness assumption"
         case LeadsToResult() | BoundedResponseResult():
-            return result.reason
+            return result.describe()
         case StaysResult():
-            return result.reason + (f" after {_format_steps(len(result.trace))}" if result.trace is not None else "")
+            return result.describe() + (
+                f" after {_format_steps(len(result.trace))}" if result.trace is not None else ""
+            )
         case _:
             assert_never(result)
 

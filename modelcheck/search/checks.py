@@ -31,8 +31,9 @@ from oneleader.modelcheck.base.outcome import (
 from oneleader.modelcheck.base.timeout import suspend_alarms
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, is_keeping
 from oneleader.modelcheck.liveness import bounded_response_model
-from oneleader.modelcheck.liveness.check import CheckpointSettings, Future, check_liveness
+from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
 from oneleader.modelcheck.liveness.recovers import RecoveryProver
+from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.native.checkpoint import OF_ITS_BEGINNING
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
@@ -375,7 +376,7 @@ def explore(
         and (stop_reason := no_compiler.reason_to_stop(model, outcome, state_limit))
     ):
         answer, reason = Answer.UNKNOWN, stop_reason
-    liveness: tuple[Future, ...] = ()
+    liveness: tuple[LivenessResult, ...] = ()
     liveness_remarks: list[str] = []
     if answer is Answer.HOLDS:
         native = options.choice.engine is not EngineKind.PYTHON

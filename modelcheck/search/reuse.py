@@ -17,7 +17,6 @@ from pathlib import Path
 from oneleader import IMPORT_TIME, __version__, modelcheck, spec
 from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE, load_entry, store_entry
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
-from oneleader.modelcheck.liveness.check import limit_of
 from oneleader.modelcheck.native.build import identify_compilers
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
@@ -42,7 +41,7 @@ def reuse_or_explore(
         stored: Exploration = read(json.loads(text), shared)
         return stored
     exploration = explore()
-    is_final = exploration.answer is Answer.HOLDS and not any(map(limit_of, exploration.liveness))
+    is_final = exploration.answer is Answer.HOLDS and not any(result.reached_limit for result in exploration.liveness)
     if is_final and (current := _identify_installation()):
         with suppress(TypeError, RecursionError):
             store_entry(key, f"{current}\n{json.dumps(serialize(exploration, shared), separators=(',', ':'))}")

@@ -6,7 +6,7 @@ from enum import Enum
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
-from oneleader.modelcheck.liveness.check import Future
+from oneleader.modelcheck.liveness.results import LivenessResult
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
@@ -73,7 +73,7 @@ class Exploration:
     properties: tuple[PropertyResult, ...]
     trace: Trace | None
     remarks: tuple[str, ...] = ()
-    liveness: tuple[Future, ...] = ()
+    liveness: tuple[LivenessResult, ...] = ()
     """The liveness results. Liveness is checked only if the safety search finds no violation."""
 
     @property

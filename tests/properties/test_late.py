@@ -14,9 +14,9 @@ from oneleader.modelcheck.liveness.bounded_response import check_bounded_respons
 from oneleader.modelcheck.liveness.bounded_response_model import build_bounded_response_model
 from oneleader.modelcheck.liveness.model_preparation import walk_property
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
-from oneleader.modelcheck.liveness.recovers import list_crash_groups
 from oneleader.modelcheck.liveness.reference_bounded_response import compute_worst_case_delay
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.survivors import list_crash_groups
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind
@@ -75,10 +75,13 @@ def test_native_bounded_response_matches_reference(found: Explored, data: st.Dat
         assume(False)
     said = check_bounded_response(model, claim, Limits())
     assert said.engine == "native"
-    event(f"never: {expected.ticks is None}, at once: {expected.ticks == 0}, cut: {expected.cut > 0}")
+    event(f"never: {expected.ticks is None}, at once: {expected.ticks == 0}, cut: {expected.blocked_states > 0}")
     assert said.latest == (None if expected.ticks is None else expected.ticks * written.timing.tick)
-    assert [bool(n) for n in (said.waiting, said.never, said.cut, said.held_up)] == [
-        bool(n) for n in (expected.waiting, expected.never, expected.cut, expected.held_up)
+    assert [
+        bool(n) for n in (said.waiting_states, said.failing_states, said.blocked_states, said.timelocked_states)
+    ] == [
+        bool(n)
+        for n in (expected.waiting_states, expected.failing_states, expected.blocked_states, expected.timelocked_states)
     ]
     if said.is_violated:
         assert said.trace is not None and is_behaviour(said.trace)

@@ -15,12 +15,12 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness import leads_to, reference_leads_to
 from oneleader.modelcheck.liveness import reference_recovers as reference
 from oneleader.modelcheck.liveness.arrays import read_recovery_flags
-from oneleader.modelcheck.liveness.leads_to_outcome import HOLDS_REASON, STOPS_SHORT
 from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS, prepare_model
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
@@ -53,23 +53,22 @@ def agree(model: Model, claim: Property, phase: Phase, gone: int, reductions: Re
     groups = [some for some in combinations(names, gone) if len({n.kind for n in some}) <= 1]
     expected = reference.classify_recovery(model, claim, phase, groups)
     native = compile_with_goals(model, goals_of(claim), reductions)
-    masks = [sum(1 << names.index(name) for name in some) for some in groups]
     with open_graph(native, Limits()) as reached, open_graph(native, Limits()) as after:
         reached.add_reachable_states()
         canonical = {
             native.explorer.canonicalise(native.explorer.encode(s)) for s in reference.find_reachable_states(model)
         }
         assert {reached.words(number) for number in range(len(reached))} == canonical
-        after.seed(reached, masks, phase)
+        after.seed(reached, groups, phase)
         seeds = len(after)
         said = after.recover(phase)
         found: dict[int, set[tuple[int, ...]]] = {0: set(), 1: set(), 2: set()}
         for number, flags in enumerate(read_recovery_flags(after)[:seeds].tolist()):
             found[0 if flags & 1 else 2 if flags & 2 else 1].add(after.words(number))
-        assert (said.good, said.lost, said.cut) == tuple(len(found[i]) for i in range(3))
+        assert (said.recoverable, said.dead_ends, said.blocked) == tuple(len(found[i]) for i in range(3))
         for number, states in enumerate(expected):
             assert found[number] == {native.explorer.canonicalise(native.explorer.encode(state)) for state in states}
-        for first, which in ((said.first_lost, 1), (said.first_cut, 2)):
+        for first, which in ((said.first_dead_end, 1), (said.first_blocked, 2)):
             assert (first is None) == (not found[which])
             assert first is None or after.words(first) in found[which]
     return f"{'some lost' if expected[1] else 'none lost'}, {'some cut' if expected[2] else 'none cut'}"
@@ -139,19 +138,17 @@ def lassos_agree(found: Explored, data: st.DataObject) -> None:
     whole = prepare_model(model, claim, 1 if fairness.calm else 0)
     assume(is_small(whole, Phase.CALM))
     expected = reference_leads_to.check_leads_to(whole, claim, fairness)
-    try:
-        said = leads_to.check_leads_to(model, claim, Limits(), kept=LEADS_TO_REDUCTIONS - {REBASED})
-    except UnsupportedModelError:
-        assume(False)
+    said = leads_to.check_leads_to(model, claim, Limits(), reductions=LEADS_TO_REDUCTIONS - {REBASED})
+    assume(said.engine == "native")
     event(f"{said.holds} {said.reason}")
-    if expected[1] == STOPS_SHORT and said.holds is not None:
+    if expected is Reason.BOUND_BEFORE_GOAL and said.holds is not None:
         event("decided where somebody stays down")
         assert not whole.network.is_growing_set
         roomy = replace(whole, channel=whole.channel + 1)
         assume(is_small(roomy, Phase.CALM))
-        assert reference_leads_to.check_leads_to(roomy, claim, fairness)[0] in (None, said.holds)
+        assert reference_leads_to.check_leads_to(roomy, claim, fairness).holds in (None, said.holds)
     else:
-        assert (said.holds, said.reason) == expected
+        assert said.reason is expected
     if said.trace is not None:
         assert is_behaviour(said.trace)
         assert confirm_violation(said.trace, claim) == said.trace.violation
@@ -177,9 +174,9 @@ def test_dead_end_counterexample_is_confirmed_by_replay(found: Explored, data: s
     assert native.holds == plain.holds
     # Behind a bound, only some states are tried.
     assert native.is_violated == plain.is_violated or native.bounds or plain.bounds
-    event("lost" if native.lost else "cut" if native.cut else "holds")
+    event("lost" if native.failing_states else "cut" if native.blocked_states else "holds")
     for said in (native, plain):
-        if said.trace is not None and said.lost:
+        if said.trace is not None and said.failing_states:
             assert confirm_violation(said.trace, claim).property == claim.name
 
 
@@ -196,9 +193,9 @@ def test_unreachability_analysis_is_sound(found: Explored, data: st.DataObject) 
     good, lost, _ = reference.classify_recovery(model, claim, phase, (gone,))
     goal = UnreachabilityAnalysis(model, claim)
     for state in sorted(good, key=repr)[:: len(good) // 8 + 1]:
-        assert not goal.is_shown(state, gone)
+        assert not goal.is_unreachable(state, gone)
     if lost:
-        event("shown" if goal.is_shown(min(lost, key=repr), gone) else "not shown")
+        event("shown" if goal.is_unreachable(min(lost, key=repr), gone) else "not shown")
 
 
 @pytest.mark.slow
@@ -214,9 +211,9 @@ def test_dead_end_is_not_shown_if_higher_bounds_reach_the_goal(found: Explored, 
     good, lost, cut = reference.classify_recovery(roomy, claim)
     goal = UnreachabilityAnalysis(tight, claim)
     for state in sorted(good, key=repr)[:: len(good) // 30 + 1]:
-        assert not goal.is_shown(state)
+        assert not goal.is_unreachable(state)
     if lost or cut:
-        event("shown" if goal.is_shown(min(lost | cut, key=repr)) else "not shown")
+        event("shown" if goal.is_unreachable(min(lost | cut, key=repr)) else "not shown")
 
 
 @pytest.mark.slow
@@ -237,7 +234,7 @@ def test_dependence_on_old_messages_matches_reference(found: Explored, data: st.
     recovers_without = emptied <= reference.find_ancestors(successors, goals)
     for native in (True, False):
         result = check_recovers(model, claim, Limits(), native=native)
-        if result.holds and result.more <= 2:
+        if result.holds and result.raised_by <= 2:
             event(f"needs old messages: {result.needs_old_messages}")
             assert (result.needs_old_messages is False) == recovers_without
 
@@ -294,7 +291,8 @@ def test_lasso_without_stale_messages_is_not_refuted_by_reference(text: str, apa
         assert is_behaviour(result.trace)
         assert confirm_violation(result.trace, claim) == result.trace.violation
         assert (
-            reference_leads_to.check_leads_to(prepare_model(model, claim, 1), claim, result.fairness)[1] != HOLDS_REASON
+            reference_leads_to.check_leads_to(prepare_model(model, claim, 1), claim, result.fairness)
+            != Reason.FAIR_RUNS_REACH_GOAL
         )
 
 

@@ -48,7 +48,7 @@ def describe_graphs(compiled):
     with open_graph(compiled, Limits(), rebasing=False) as reached, open_graph(compiled, Limits()) as after:
         reached.add_reachable_states()
         after.seed(reached)
-        after.seed(reached, [1], Phase.LEFT)
+        after.seed(reached, [after.compiled.model.names[0][:1]], Phase.LEFT)
         after.explore(Phase.CALM, pause=2000)
         edges = copy_edges(after)
         states = [[graph.words(number) for number in range(len(graph))] for graph in (reached, after)]

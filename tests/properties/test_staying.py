@@ -37,5 +37,8 @@ recovers goal with a quorum: {goal}
 """
     of = model(text, f"3 nodes, {founders} founders", faults=faults)
     plain, whole = recovered(of, "goal", native=False), check_recovers(of, claim_of(of, "goal"), Limits(), frozenset())
-    assert whole.native and (whole.asked, whole.lost) == (plain.asked, plain.lost)
+    assert whole.engine == "native" and (whole.start_states, whole.failing_states) == (
+        plain.start_states,
+        plain.failing_states,
+    )
     assert recovered(of, "goal").holds == plain.holds

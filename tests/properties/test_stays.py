@@ -15,10 +15,10 @@ from oneleader.modelcheck.liveness.model_preparation import prepare_model, reads
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.reference_stays import check_stays_with_quorum, check_stays_without_quorum
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.stabilization import check_stabilization
 from oneleader.modelcheck.liveness.stays import check_stays
 from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
-from oneleader.modelcheck.liveness.stays_outcome import BEHIND
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind
@@ -101,12 +101,12 @@ def test_native_stabilization_check_matches_reference(found: Explored, data: st.
     claim = replace(data.draw(st.sampled_from(goals)), kind=PropertyKind.STAYS)
     asked = replace(written, properties=(claim,))
     model = replace(found.model, protocol=asked if whole.written is None else replace(whole, written=asked))
-    expected: tuple[bool | None, str] = (None, BEHIND)
+    expected = Reason.STEADY_STATE_BEYOND_BOUNDS
     try:
         for more in (2, 6) if whole.timed else (1, 2):
             of = build_bounded_response_model(model, claim, more) if whole.timed else prepare_model(model, claim, more)
             expected = check_stays_without_quorum(of, of.protocol.properties[0], watched)
-            if expected[1] != BEHIND or not model.caps.declared:
+            if expected is not Reason.STEADY_STATE_BEYOND_BOUNDS or not model.caps.declared:
                 break
     except (SearchStoppedError, SpecError):
         event("too much")
@@ -114,7 +114,7 @@ def test_native_stabilization_check_matches_reference(found: Explored, data: st.
     said = check_stabilization(model, claim, Limits())
     assert said.engine == "native"
     event(f"{said.reason}, with time: {whole.timed}")
-    assert (said.holds, said.reason) == expected
+    assert said.reason is expected
     if said.trace is not None:
         assert is_behaviour(said.trace)
         assert confirm_violation(said.trace, claim) == said.trace.violation

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
+from oneleader.modelcheck.liveness.results import BoundedResponseResult
 from oneleader.modelcheck.search.checks import Options, RemarkCallback
 from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer
@@ -98,7 +98,9 @@ def run_query(
             and result.stopped is None
         ):
             states = 0 if exploration.outcome is None else exploration.outcome.states
-            return CheckResult(result.latest is not None, result.trace, result.latest, bool(result.cut), states)
+            return CheckResult(
+                result.latest is not None, result.trace, result.latest, bool(result.blocked_states), states
+            )
     if exploration.answer is Answer.UNKNOWN:
         raise UndecidedError(exploration.reason)
     return CheckResult(exploration.answer is Answer.HOLDS, exploration.trace)

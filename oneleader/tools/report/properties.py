@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, assert_never
 
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
+from oneleader.modelcheck.liveness.results import LeadsToResult
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.search.verdict import STANDARD, Exploration, PropertyResult, Result
 from oneleader.modelcheck.semantics.properties import FAILURE, STANDARD_TEXTS

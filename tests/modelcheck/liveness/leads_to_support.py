@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.liveness.leads_to_outcome import HOLDS_REASON, SOME, VACUOUS
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.modelcheck.liveness.specs import claim_of, led_to, model
 
 
-def reason(text: str, row: str, name: str, fairness: str, native: bool, *, network: str = "", faults: str = "") -> str:
+def reason(
+    text: str, row: str, name: str, fairness: str, native: bool, *, network: str = "", faults: str = ""
+) -> Reason | None:
     """What came of it; a trace is a behaviour that the reference semantics finds to be against the property, too."""
     of = model(text, row, fairness, network, faults)
     found = led_to(of, name, native=native)
     assert found.engine == ("native" if native else "python")
-    assert found.holds is {HOLDS_REASON: True, SOME: False, VACUOUS: False}.get(found.reason)
-    if native and found.reason == SOME:
+    assert found.holds is {
+        Reason.FAIR_RUNS_REACH_GOAL: True,
+        Reason.FAIR_COUNTEREXAMPLE: False,
+        Reason.PREMISE_NEVER_TRUE: False,
+    }.get(found.reason)
+    if native and found.reason == Reason.FAIR_COUNTEREXAMPLE:
         assert found.trace is not None and is_behaviour(found.trace)
         assert confirm_violation(found.trace, claim_of(of, name)) == found.trace.violation
     return found.reason

@@ -6,10 +6,9 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.check import check_leads_to_property
-from oneleader.modelcheck.liveness.leads_to_outcome import LeadsToResult
+from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.recovers import check_recovers
-from oneleader.modelcheck.liveness.recovers_outcome import RecoversResult
+from oneleader.modelcheck.liveness.results import LeadsToResult, RecoversResult
 from oneleader.modelcheck.search.checks import Options, build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network
@@ -88,7 +87,7 @@ def recovered(of: Model, name: str, *, native: bool = True) -> RecoversResult:
 
 
 def led_to(of: Model, name: str, *, native: bool = True) -> LeadsToResult:
-    return check_leads_to_property(of, claim_of(of, name), Limits(), native=native)
+    return check_leads_to(of, claim_of(of, name), Limits(), native=native)
 
 
 def changed(text: str, *changes: tuple[str, str]) -> str:

@@ -9,8 +9,8 @@ import pytest
 from oneleader.api.checking import check as check_protocol
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.liveness import leads_to, recovers, replay
-from oneleader.modelcheck.liveness.leads_to_outcome import STOPS_SHORT
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -213,7 +213,7 @@ def test_replay_confirms_dead_end_with_too_many_successors(monkeypatch: pytest.M
 @engines
 def test_recovers_allows_as_many_terms_as_the_goal_needs(native: bool) -> None:
     found = recovered(model(CLIMB, "1 node, term <= 1"), "top", native=native)
-    assert found.holds and found.more >= 4
+    assert found.holds and found.raised_by >= 4
 
 
 def test_leads_to_finds_livelock_although_old_messages_stay_live(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -223,7 +223,7 @@ def test_leads_to_finds_livelock_although_old_messages_stay_live(monkeypatch: py
     assert is_behaviour(found.trace)
     assert replay.confirm_violation(found.trace, found.claim) == found.trace.violation
     monkeypatch.setattr(leads_to, "MAX_REPLAYED_LASSOS", 0)
-    assert led_to(of, "elected").reason == STOPS_SHORT, "the exact search alone cannot decide it"
+    assert led_to(of, "elected").reason == Reason.BOUND_BEFORE_GOAL, "the exact search alone cannot decide it"
 
 
 def test_leads_to_rejects_lasso_that_an_old_message_would_end() -> None:
@@ -250,7 +250,12 @@ def test_summary_does_not_advise_a_higher_bound_that_would_be_reached_too() -> N
 
 def test_summary_reports_unknown_leads_to_once_for_all_given_values() -> None:
     summary = summarize(RUNAWAY)
-    assert summary.count("Blocked run:") == summary.count("unlikely to decide") == summary.count(STOPS_SHORT) == 1
+    assert (
+        summary.count("Blocked run:")
+        == summary.count("unlikely to decide")
+        == summary.count(Reason.BOUND_BEFORE_GOAL.description)
+        == 1
+    )
     assert "worker1 can exceed any bound" in summary and "--within" not in summary
     assert "use `recovers finishes: exists b in boss: b.done` instead" in summary
     advised = changed(RUNAWAY, ("leads_to finishes: true ~>", "recovers finishes:"))
@@ -298,9 +303,9 @@ def test_a_time_limit_during_the_dead_end_argument_gives_unknown(monkeypatch):
     def run_out_of_time(*_):
         raise SearchStoppedError(Status.TIME)
 
-    monkeypatch.setattr(recovers.UnreachabilityAnalysis, "is_shown", run_out_of_time)
+    monkeypatch.setattr(recovers.UnreachabilityAnalysis, "is_unreachable", run_out_of_time)
     found = recovered(model(STALE_CLIENT, "1 client, 1 server, term <= 1"), "is_served", native=False)
-    assert (found.stopped, found.holds, found.is_violated) == (Status.TIME, False, False)
+    assert (found.stopped, found.holds, found.is_violated) == (Status.TIME, None, False)
 
 
 @pytest.mark.parametrize("relays", [False, True], ids=["reply", "relayed reply"])
@@ -316,7 +321,7 @@ def test_leads_to_requires_delivery_of_replies_to_stale_messages(relays: bool) -
                 "    send relay(term) to p\non relay(t) from p if t < term:\n    send newer(term) to p",
             ),
         )
-    assert led_to(model(text, "2 nodes, term <= 2"), "finishes").reason == STOPS_SHORT
+    assert led_to(model(text, "2 nodes, term <= 2"), "finishes").reason == Reason.BOUND_BEFORE_GOAL
 
 
 @pytest.mark.parametrize("healthy", ["<", ">"])

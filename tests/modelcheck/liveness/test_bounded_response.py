@@ -6,10 +6,9 @@ import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
-from oneleader.modelcheck.liveness.bounded_response_outcome import BoundedResponseResult
 from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
-from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
 from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
@@ -100,7 +99,7 @@ def test_worst_case_latency_matches_hand_calculation(
 @engines
 def test_unreachable_goal_has_no_latency_bound(native: bool) -> None:
     found = how_late(FORGOTTEN, "who_is_left", native=native)
-    assert (found.latest, found.holds, found.never > 0) == (None, False, True)
+    assert (found.latest, found.holds, found.failing_states > 0) == (None, False, True)
     assert how_late(FORGOTTEN, "somebody", native=native).latest == 4000
 
 
@@ -132,7 +131,7 @@ def test_result_is_unknown_if_goal_lies_beyond_a_bound(
     )
     of = model(text, "1 client, 1 service, tries <= 1, channel <= 1")
     found = check_bounded_response(of, claim_of(of, "somebody"), Limits(), native=native)
-    assert (found.latest, found.holds, found.cut > 0) == (latest, holds, holds is None)
+    assert (found.latest, found.holds, found.blocked_states > 0) == (latest, holds, holds is None)
     assert found.bounds == (() if holds else ("tries <= 15",))
 
 
@@ -262,12 +261,12 @@ def test_zeno_run_gives_unknown(native: bool) -> None:
     """Messages take no time where a spec sets no `delay`: so no time passes while nobody cares to lead."""
     of = model(ENDLESS, "1 node")
     found = check_bounded_response(of, claim_of(of, "soon"), Limits(), native=native)
-    assert (found.holds, found.reason) == (None, HELD_UP)
+    assert (found.holds, found.reason) == (None, Reason.TIMELOCK)
 
 
 def test_reason_marks_latency_as_lower_bound_if_search_was_cut() -> None:
     claim = claim_of(model(LOCK, ROW), "somebody")
     assert claim.within is not None
     longer = claim.within + 1_000
-    assert " or more" in BoundedResponseResult(claim, longer, cut=1).reason
-    assert " or more" not in BoundedResponseResult(claim, longer).reason
+    assert " or more" in BoundedResponseResult(claim, Reason.TOO_LATE, latest=longer, blocked_states=1).describe()
+    assert " or more" not in BoundedResponseResult(claim, Reason.TOO_LATE, latest=longer).describe()

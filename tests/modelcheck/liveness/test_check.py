@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.liveness import check as futures
+from oneleader.modelcheck.liveness import check as liveness
+from oneleader.modelcheck.liveness import leads_to
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
@@ -33,8 +34,8 @@ def test_interrupted_liveness_check_keeps_safety_results(claim: str, monkeypatch
     def pressed(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(futures, "check_recovers", pressed)
-    monkeypatch.setattr(futures, "check_leads_to_property", pressed)
+    monkeypatch.setattr(liveness, "check_recovers", pressed)
+    monkeypatch.setattr(leads_to, "check_leads_to", pressed)
     protocol = check(Source("p", SPEC.replace("CLAIM", claim)))[0]
     verdict = run_check(protocol, protocol.checks[0], Options(choice=Choice(EngineKind.PYTHON)))
     (explored,) = verdict.explorations

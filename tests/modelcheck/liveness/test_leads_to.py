@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.base.outcome import Limits, Status
-from oneleader.modelcheck.liveness.check import check_leads_to_property
-from oneleader.modelcheck.liveness.leads_to_outcome import HOLDS_REASON, SOME, STOPS_SHORT, UNFAIR, VACUOUS
+from oneleader.modelcheck.liveness.leads_to import check_leads_to
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
@@ -24,15 +24,15 @@ engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_comp
 @pytest.mark.parametrize(
     ("fairness", "all_served", "ready_served"),
     [
-        ("none", SOME, SOME),
-        ("weak timeout", SOME, SOME),
-        ("weak action", SOME, SOME),
+        ("none", Reason.FAIR_COUNTEREXAMPLE, Reason.FAIR_COUNTEREXAMPLE),
+        ("weak timeout", Reason.FAIR_COUNTEREXAMPLE, Reason.FAIR_COUNTEREXAMPLE),
+        ("weak action", Reason.FAIR_COUNTEREXAMPLE, Reason.FAIR_COUNTEREXAMPLE),
         # The action is possible now and then only: weak fairness is kept by a run that never takes it.
-        ("weak timeout, weak action", SOME, SOME),
-        ("weak timeout, strong action", HOLDS_REASON, HOLDS_REASON),
+        ("weak timeout, weak action", Reason.FAIR_COUNTEREXAMPLE, Reason.FAIR_COUNTEREXAMPLE),
+        ("weak timeout, strong action", Reason.FAIR_RUNS_REACH_GOAL, Reason.FAIR_RUNS_REACH_GOAL),
         # Without a promise of timeouts, a node that was ready once need not be again.
-        ("strong action", SOME, SOME),
-        ("strong timeout, strong action serve", HOLDS_REASON, HOLDS_REASON),
+        ("strong action", Reason.FAIR_COUNTEREXAMPLE, Reason.FAIR_COUNTEREXAMPLE),
+        ("strong timeout, strong action serve", Reason.FAIR_RUNS_REACH_GOAL, Reason.FAIR_RUNS_REACH_GOAL),
     ],
 )
 def test_weak_and_strong_fairness_differ(fairness: str, all_served: str, ready_served: str, native: bool) -> None:
@@ -62,10 +62,10 @@ leads_to somebody: true ~> exists n in node: n.inside
 @engines
 def test_fairness_applies_per_process(native: bool) -> None:
     """Under symmetry reduction, one node that enters and leaves forever would look like all nodes taking turns."""
-    assert reason(STARVES, "3 nodes", "everybody", "weak action", native) == HOLDS_REASON
-    assert reason(STARVES, "3 nodes", "everybody", "weak action out", native) == SOME
-    assert reason(STARVES, "3 nodes", "somebody", "weak action out", native) == SOME
-    assert reason(STARVES, "3 nodes", "somebody", "weak action go", native) == HOLDS_REASON
+    assert reason(STARVES, "3 nodes", "everybody", "weak action", native) == Reason.FAIR_RUNS_REACH_GOAL
+    assert reason(STARVES, "3 nodes", "everybody", "weak action out", native) == Reason.FAIR_COUNTEREXAMPLE
+    assert reason(STARVES, "3 nodes", "somebody", "weak action out", native) == Reason.FAIR_COUNTEREXAMPLE
+    assert reason(STARVES, "3 nodes", "somebody", "weak action go", native) == Reason.FAIR_RUNS_REACH_GOAL
 
 
 TURN_TAKING = """\
@@ -92,25 +92,25 @@ leads_to finished: true ~> done
 def test_symmetry_does_not_merge_alternating_processes(native: bool) -> None:
     """Symmetric states that follow each other: `finish` is possible for one of two, in turn, in every state."""
     fair = "weak action begin, weak action pass_on, weak action finish"
-    assert reason(TURN_TAKING, "2 nodes", "finished", fair, native) == SOME
+    assert reason(TURN_TAKING, "2 nodes", "finished", fair, native) == Reason.FAIR_COUNTEREXAMPLE
     assert (
         reason(TURN_TAKING, "2 nodes", "finished", fair.replace("weak action finish", "strong action finish"), native)
-        == HOLDS_REASON
+        == Reason.FAIR_RUNS_REACH_GOAL
     )
 
 
 @engines
 def test_unreachable_premise_is_reported_as_vacuous(native: bool) -> None:
     never = changed(TURNS, ("ready ~> served", "ready and served and not served ~> served"))
-    assert reason(never, "1 node", "ready_served", "weak timeout, strong action", native) == VACUOUS
+    assert reason(never, "1 node", "ready_served", "weak timeout, strong action", native) == Reason.PREMISE_NEVER_TRUE
 
 
 @engines
 def test_no_op_action_does_not_change_verdict(native: bool) -> None:
     idle = f"{TURNS}action idle:\n    pass\n"
     for fairness, expected in (
-        ("weak timeout, strong action serve", HOLDS_REASON),
-        ("weak timeout, weak action", SOME),
+        ("weak timeout, strong action serve", Reason.FAIR_RUNS_REACH_GOAL),
+        ("weak timeout, weak action", Reason.FAIR_COUNTEREXAMPLE),
     ):
         assert reason(idle, "2 nodes", "all_served", fairness, native) == expected
         assert reason(idle, "2 nodes", "all_served", f"{fairness}, strong timeout", native) == expected
@@ -130,8 +130,8 @@ safety nothing: true
 leads_to filled: true ~> full
 leads_to emptied: true ~> not full
 """
-    assert reason(switch, "1 node", "filled", "weak action", native) == HOLDS_REASON
-    assert reason(switch, "1 node", "emptied", "weak action", native) == SOME
+    assert reason(switch, "1 node", "filled", "weak action", native) == Reason.FAIR_RUNS_REACH_GOAL
+    assert reason(switch, "1 node", "emptied", "weak action", native) == Reason.FAIR_COUNTEREXAMPLE
 
 
 COUNTS = """\
@@ -150,15 +150,17 @@ leads_to oddly: true ~> odd
 
 @engines
 def test_reaching_a_bound_is_not_a_counterexample(native: bool) -> None:
-    assert reason(COUNTS, "1 node, count <= 3", "far", "weak action", native) == STOPS_SHORT
-    assert reason(COUNTS, "1 node, count <= 3", "far", "none", native) == SOME
+    assert reason(COUNTS, "1 node, count <= 3", "far", "weak action", native) == Reason.BOUND_BEFORE_GOAL
+    assert reason(COUNTS, "1 node, count <= 3", "far", "none", native) == Reason.FAIR_COUNTEREXAMPLE
 
 
 @engines
 def test_holding_result_lists_reached_bounds(native: bool) -> None:
     text = COUNTS + "action again if count == 2: count := 0\nleads_to on: count == 1 or count == 5 ~> count == 2\n"
     found = led_to(model(text, "1 node, count <= 3", "eventually calm, weak action"), "on", native=native)
-    assert (found.reason, found.bounds) == (HOLDS_REASON, ("count <= 3", "count <= 4")), "before the calm, and in it"
+    assert (found.reason, found.bounds) == (Reason.FAIR_RUNS_REACH_GOAL, ("count <= 3", "count <= 4")), (
+        "before the calm, and in it"
+    )
 
 
 @needs_compiler
@@ -167,7 +169,9 @@ def test_term_normalization_decides_property_beyond_bound() -> None:
     found = led_to(of, "oddly")
     assert found.rebased == ("count",) and found.holds is True
     plain = led_to(of, "oddly", native=False)
-    assert plain.holds is None and plain.reason in (UNFAIR, STOPS_SHORT), "the reference counts numbers as they are"
+    assert plain.holds is None and plain.reason in (Reason.NO_FAIR_RUN, Reason.BOUND_BEFORE_GOAL), (
+        "the reference counts numbers as they are"
+    )
 
 
 def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
@@ -175,7 +179,7 @@ def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
     (one,) = protocol.checks
     verdict = run_check(protocol, one, Options(choice=Choice(EngineKind.PYTHON)))
     assert (verdict.answer, verdict.exit_status) == (Answer.UNKNOWN, 3)
-    assert STOPS_SHORT in verdict.reason
+    assert Reason.BOUND_BEFORE_GOAL.description in verdict.reason
 
 
 @pytest.mark.slow_beyond(2)
@@ -183,13 +187,13 @@ def test_verdict_is_unknown_if_a_bound_blocks_a_run() -> None:
 @pytest.mark.parametrize(
     ("fairness", "expected"),
     [
-        ("weak timeout, weak delivery", SOME),
+        ("weak timeout, weak delivery", Reason.FAIR_COUNTEREXAMPLE),
         # Whoever is down need not come up, also in the calm.
-        ("eventually calm, weak timeout, weak delivery", SOME),
-        ("eventually calm, weak timeout, weak delivery, weak recovery", HOLDS_REASON),
+        ("eventually calm, weak timeout, weak delivery", Reason.FAIR_COUNTEREXAMPLE),
+        ("eventually calm, weak timeout, weak delivery, weak recovery", Reason.FAIR_RUNS_REACH_GOAL),
         # It crashes and restarts forever, so delivery to it is enabled only intermittently.
-        ("weak timeout, weak delivery, weak recovery", SOME),
-        ("strong timeout, strong delivery, weak recovery", HOLDS_REASON),
+        ("weak timeout, weak delivery, weak recovery", Reason.FAIR_COUNTEREXAMPLE),
+        ("strong timeout, strong delivery, weak recovery", Reason.FAIR_RUNS_REACH_GOAL),
     ],
 )
 def test_crash_tolerant_liveness_depends_on_fairness(fairness: str, expected: str, native: bool) -> None:
@@ -216,9 +220,9 @@ leads_to told: true ~> knows
 def test_crashed_node_must_recover_only_with_recovery_fairness(native: bool) -> None:
     simple = changed(TURNS, ("true ~> served", "true ~> up(self)"), ("ready ~> served", "ready ~> up(self)"))
     for fairness, expected in (
-        ("eventually calm", SOME),
-        ("eventually calm, weak recovery", HOLDS_REASON),
-        ("weak recovery", HOLDS_REASON),
+        ("eventually calm", Reason.FAIR_COUNTEREXAMPLE),
+        ("eventually calm, weak recovery", Reason.FAIR_RUNS_REACH_GOAL),
+        ("weak recovery", Reason.FAIR_RUNS_REACH_GOAL),
     ):
         assert reason(simple, "2 nodes", "all_served", fairness, native, faults="crash") == expected
 
@@ -228,11 +232,11 @@ def test_crashed_node_must_recover_only_with_recovery_fairness(native: bool) -> 
 def test_raft_split_vote_depends_on_fairness() -> None:
     base = "eventually calm, weak delivery, weak timeout"
     for fairness, expected in (
-        (base, SOME),
-        (base.replace("weak delivery", "strong delivery"), SOME),
-        (f"{base}, timers apart", HOLDS_REASON),
-        ("eventually calm, weak timeout, timers apart", SOME),
-        ("weak delivery, weak timeout", SOME),
+        (base, Reason.FAIR_COUNTEREXAMPLE),
+        (base.replace("weak delivery", "strong delivery"), Reason.FAIR_COUNTEREXAMPLE),
+        (f"{base}, timers apart", Reason.FAIR_RUNS_REACH_GOAL),
+        ("eventually calm, weak timeout, timers apart", Reason.FAIR_COUNTEREXAMPLE),
+        ("weak delivery, weak timeout", Reason.FAIR_COUNTEREXAMPLE),
     ):
         assert reason(RAFT, "3 nodes, term <= 1", "there_is_a_leader", fairness, True) == expected, fairness
 
@@ -242,8 +246,8 @@ def test_raft_split_vote_depends_on_fairness() -> None:
 def test_lasso_with_unbounded_terms_is_found() -> None:
     """Terms rise without limit, so no bound contains the run."""
     for fairness in ("weak timeout", "weak timeout, weak delivery", "eventually calm, weak timeout, strong delivery"):
-        assert reason(CLAIMS, "2 nodes, term <= 2", "nobody", fairness, True) == SOME
-    assert reason(CLAIMS, "2 nodes, term <= 2", "one", "none", True) == SOME
+        assert reason(CLAIMS, "2 nodes, term <= 2", "nobody", fairness, True) == Reason.FAIR_COUNTEREXAMPLE
+    assert reason(CLAIMS, "2 nodes, term <= 2", "one", "none", True) == Reason.FAIR_COUNTEREXAMPLE
 
 
 @needs_compiler
@@ -267,7 +271,10 @@ def test_counterexample_has_shortest_prefix() -> None:
 def test_engines_agree_on_raft() -> None:
     """Where timers go on firing, terms rise in the calm: both engines raise the bound there."""
     apart = "eventually calm, weak delivery, weak timeout election, timers apart"
-    for fairness, expected in (("none", (False, SOME)), (apart, (True, HOLDS_REASON))):
+    for fairness, expected in (
+        ("none", (False, Reason.FAIR_COUNTEREXAMPLE)),
+        (apart, (True, Reason.FAIR_RUNS_REACH_GOAL)),
+    ):
         of = model(RAFT, "2 nodes, term <= 1", fairness)
         found = [led_to(of, "there_is_a_leader", native=one) for one in (True, False)]
         assert [(one.holds, one.reason) for one in found] == [expected] * 2
@@ -280,7 +287,7 @@ def test_verdict_is_unknown_if_no_run_is_fair(first: str, native: bool) -> None:
     counts = changed(COUNTS, ("true ~> odd", f"{first} ~> count >= 0"))
     of = model(counts, "1 node, count <= 3", "weak action")
     found = led_to(of, "oddly", native=native)
-    assert (found.holds, found.reason) == (None, UNFAIR)
+    assert (found.holds, found.reason) == (None, Reason.NO_FAIR_RUN)
 
 
 CLIMBS = """\
@@ -317,7 +324,7 @@ def test_message_that_matters_beyond_bounds_is_not_dropped() -> None:
     # It matters when numbers are 18 apart, which is more than all that is added anywhere, and is within no bound.
     fairness = "eventually calm, weak delivery, weak timeout"
     row = "1 node, high <= 3, low <= 3"
-    assert led_to(model(CLIMBS, row, fairness), "stays_good").reason in (STOPS_SHORT, UNFAIR)
+    assert led_to(model(CLIMBS, row, fairness), "stays_good").reason in (Reason.BOUND_BEFORE_GOAL, Reason.NO_FAIR_RUN)
     assert led_to(model(CLIMBS, row, fairness), "turns_bad").trace is None
 
 
@@ -353,7 +360,9 @@ WAYS = {
 @pytest.mark.parametrize("way", WAYS.values(), ids=WAYS)
 def test_verdict_does_not_depend_on_guard_placement(way: str) -> None:
     fairness = "eventually calm, weak delivery, weak timeout, timers apart"
-    assert reason(f"{RISING}{way}\n", "2 nodes, term <= 2", "one_will_lead", fairness, True) == SOME
+    assert (
+        reason(f"{RISING}{way}\n", "2 nodes, term <= 2", "one_will_lead", fairness, True) == Reason.FAIR_COUNTEREXAMPLE
+    )
 
 
 @engines
@@ -361,7 +370,7 @@ def test_intermittently_blocked_timer_eventually_fires(native: bool) -> None:
     """Only where there is always something to wait for it need not."""
     fairness, row = "eventually calm, weak delivery, weak timeout, timers apart", "1 pinger, 1 worker, channel <= 1"
     answers = WORKS.replace("odd := not odd", "send pong() to p")
-    for text, expected in ((WORKS, HOLDS_REASON), (answers, SOME)):
+    for text, expected in ((WORKS, Reason.FAIR_RUNS_REACH_GOAL), (answers, Reason.FAIR_COUNTEREXAMPLE)):
         assert reason(text, row, "the_work_is_done", fairness, native, network="reliable") == expected
 
 
@@ -390,10 +399,13 @@ leads_to terms_rise: true ~> exists n in node: n.term > 1
 @needs_compiler
 def test_lasso_is_found_when_terms_outgrow_crashed_node() -> None:
     row, fairness = "2 nodes, term <= 1", "eventually calm, weak delivery, weak timeout, timers apart"
-    assert reason(VOTES, row, "one_will_lead", fairness, True, faults="crash up to 1") == SOME
+    assert reason(VOTES, row, "one_will_lead", fairness, True, faults="crash up to 1") == Reason.FAIR_COUNTEREXAMPLE
     # Who is down may have the number that is asked about, and who comes up again votes.
-    assert reason(VOTES, row, "terms_rise", fairness, True, faults="crash up to 1") != SOME
-    assert reason(VOTES, row, "one_will_lead", f"{fairness}, weak recovery", True, faults="crash up to 1") != SOME
+    assert reason(VOTES, row, "terms_rise", fairness, True, faults="crash up to 1") != Reason.FAIR_COUNTEREXAMPLE
+    assert (
+        reason(VOTES, row, "one_will_lead", f"{fairness}, weak recovery", True, faults="crash up to 1")
+        != Reason.FAIR_COUNTEREXAMPLE
+    )
 
 
 @needs_compiler
@@ -403,4 +415,4 @@ def test_graph_analysis_counts_against_memory_limit() -> None:
     of = model(RAFT, "3 nodes, term <= 4")
     for megabytes, stopped in ((5, Status.MEMORY), (12, None), (12, None)):
         limits = Limits(memory_bytes=megabytes << 20)
-        assert check_leads_to_property(of, claim_of(of, "there_is_a_leader"), limits, native=True).stopped is stopped
+        assert check_leads_to(of, claim_of(of, "there_is_a_leader"), limits, native=True).stopped is stopped

@@ -60,7 +60,7 @@ def test_no_lasso_is_found_if_reference_says_property_holds(text: str, apart: st
     claim, fairness = claim_of(of, "one_will_lead"), of.protocol.fairness
     assert fairness is not None
     whole = prepare_model(of, claim, 1)
-    holds, _ = reference_leads_to.check_leads_to(whole, claim, fairness)
+    holds = reference_leads_to.check_leads_to(whole, claim, fairness).holds
     parents = reference.find_reachable_states(whole)
     path = [next(state for state in parents if count_down_processes(whole, state))]
     while (parent := parents[path[-1]]) is not None:
@@ -121,7 +121,7 @@ def test_crashed_node_is_equivalent_to_message_sink(
     promised = fair.protocol.fairness
     assert promised is not None
     seen = claim_of(falls, claim)
-    expected, _ = reference_leads_to.check_leads_to(prepare_model(falls, seen, 1), seen, promised)
+    expected = reference_leads_to.check_leads_to(prepare_model(falls, seen, 1), seen, promised).holds
     said = check_leads_to(fair, claim_of(fair, claim), Limits())
     event(f"{expected} {said.reason}")
     assert said.holds is expected or expected is None

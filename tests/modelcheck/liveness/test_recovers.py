@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.liveness.phases import Phase
-from oneleader.modelcheck.liveness.recovers import list_crash_groups
 from oneleader.modelcheck.liveness.replay import confirm_violation
-from oneleader.modelcheck.liveness.survivors import list_quorum_complements
+from oneleader.modelcheck.liveness.survivors import list_crash_groups, list_quorum_complements
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Result
@@ -26,8 +25,8 @@ engines = pytest.mark.parametrize("native", [pytest.param(True, marks=needs_comp
 def test_deadlock_violates_recovers(native: bool) -> None:
     of = model(FORKS, "2 nodes", network="reliable")
     found = recovered(of, "eats", native=native)
-    assert found.is_violated and not found.cut and not found.holds
-    assert found.native is native
+    assert found.is_violated and not found.blocked_states and not found.holds
+    assert found.engine == ("native" if native else "python")
     assert found.trace is not None and is_behaviour(found.trace)
     assert len(found.trace) == 2, "the shortest way into it"
     assert found.trace.violation is not None
@@ -41,19 +40,19 @@ def test_per_process_goal_must_hold_for_all_at_once(native: bool) -> None:
     # The first to eat does not give back, so that not both do.
     of = model(FORKS, "2 nodes", network="reliable")
     found = recovered(of, "mine", native=native)
-    assert found.is_violated and found.lost == found.asked
+    assert found.is_violated and found.failing_states == found.start_states
 
 
 @pytest.mark.slow_for("True")
 @engines
 def test_goal_beyond_a_bound_gives_unknown(native: bool) -> None:
     low = recovered(model(COUNTS, "1 node, count <= 2"), "high", native=native)
-    assert not low.holds and not low.is_violated and low.cut == 3
-    assert low.more == 2 and low.bounds == ("count <= 4",)
+    assert not low.holds and not low.is_violated and low.blocked_states == 3
+    assert low.raised_by == 2 and low.bounds == ("count <= 4",)
     raised = recovered(model(COUNTS, "1 node, count <= 3"), "high", native=native)
-    assert raised.holds and raised.more == 2, "raised by 2, where 1 was not enough"
+    assert raised.holds and raised.raised_by == 2, "raised by 2, where 1 was not enough"
     enough = recovered(model(COUNTS, "1 node, count <= 5"), "high", native=native)
-    assert enough.holds and enough.more == 1 and enough.bounds == ()
+    assert enough.holds and enough.raised_by == 1 and enough.bounds == ()
 
 
 VAIN = """\
@@ -118,7 +117,7 @@ def test_verdict_is_unknown_if_a_bound_blocks_steps(wanted: EngineKind) -> None:
 def test_raft_recovers_with_a_quorum(nodes: int, gone: int) -> None:
     of = model(RAFT, f"{nodes} nodes, term <= 1")
     found = recovered(of, "a_leader_emerges")
-    assert found.holds and found.gone == gone
+    assert found.holds and found.max_down == gone
 
 
 @pytest.mark.slow
@@ -130,7 +129,7 @@ def test_unanimous_voting_does_not_recover_with_a_quorum(nodes: int) -> None:
     of = model(stubborn, f"{nodes} nodes, term <= 1")
     found = recovered(of, "a_leader_emerges")
     assert not found.holds
-    assert found.lost or found.cut
+    assert found.failing_states or found.blocked_states
     everybody = model(changed(stubborn, (" with a quorum:", ":")), f"{nodes} nodes, term <= 1")
     assert recovered(everybody, "a_leader_emerges").holds
 
@@ -171,7 +170,7 @@ recovers who_is_left with one client: exists c in client: c.holds
 def test_lone_survivor_waiting_for_crashed_peer_is_dead_end(native: bool) -> None:
     of = model(LOCK, "2 clients, 1 service", faults="crash of client")
     assert recovered(of, "somebody", native=native).holds
-    assert recovered(of, "who_is_left", native=native).lost
+    assert recovered(of, "who_is_left", native=native).failing_states
     assert list_crash_groups(of, claim_of(of, "who_is_left"))[0] == ((Name("client", 1),), (Name("client", 0),))
 
 
@@ -209,4 +208,4 @@ def test_engines_agree_on_raft() -> None:
         of = model(RAFT, "2 nodes, term <= 1", faults=faults)
         native, plain = (recovered(of, "a_leader_emerges", native=one) for one in (True, False))
         assert native.holds and plain.holds
-        assert native.asked < plain.asked, "one counts up to symmetry"
+        assert native.start_states < plain.start_states, "one counts up to symmetry"

@@ -8,11 +8,10 @@ import pytest
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.bounded_response_model import BOUND_INCREMENTS
-from oneleader.modelcheck.liveness.check import limit_of
-from oneleader.modelcheck.liveness.leads_to_outcome import HELD_UP
-from oneleader.modelcheck.liveness.replay import InvalidCounterexampleError, confirm_violation
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.stabilization import check_stabilization
-from oneleader.modelcheck.liveness.stays_outcome import BEHIND, RESTLESS, SETTLES, WAVERS
 from oneleader.modelcheck.replay.run import replay
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
@@ -33,19 +32,19 @@ HASTY = changed(STABLE, ("3 s .. 5 s", "2 s .. 4 s"))
 @pytest.mark.parametrize(
     ("text", "claim", "expected"),
     [
-        (STABLE, "a_leader", SETTLES),
-        (HASTY, "a_leader", WAVERS),
-        (STABLE, "notes", WAVERS),
+        (STABLE, "a_leader", Reason.STABILIZES),
+        (HASTY, "a_leader", Reason.FLAPS),
+        (STABLE, "notes", Reason.FLAPS),
         # An application can always make a request, which does not violate `stays`.
-        (changed(STABLE, ("action note", "input note()")), "notes", SETTLES),
+        (changed(STABLE, ("action note", "input note()")), "notes", Reason.STABILIZES),
         # Without time a timer fires whenever it likes.
-        (changed(STABLE, ("timed: tick 1 s, delay 1 s\n", "")), "a_leader", WAVERS),
+        (changed(STABLE, ("timed: tick 1 s, delay 1 s\n", "")), "a_leader", Reason.FLAPS),
     ],
 )
 def test_check_stabilization_gives_expected_verdicts(text: str, claim: str, expected: str) -> None:
     of = model(text, "2 nodes, channel <= 2", faults="restart")
     found = check_stabilization(of, claim_of(of, claim), Limits(), native=False)
-    assert (found.holds, found.reason) == (expected == SETTLES, expected)
+    assert (found.holds, found.reason) == (expected == Reason.STABILIZES, expected)
 
 
 COUNTS = """\
@@ -71,8 +70,8 @@ stays never: not first
 @needs_compiler
 def test_inconclusive_stabilization_gives_unknown() -> None:
     for text, claim, reason in (
-        (COUNTS, "is_odd", BEHIND),
-        (changed(COUNTS, ("count := count + 1", "count := count")), "never", RESTLESS),
+        (COUNTS, "is_odd", Reason.STEADY_STATE_BEYOND_BOUNDS),
+        (changed(COUNTS, ("count := count + 1", "count := count")), "never", Reason.NO_STEADY_STATE),
     ):
         of = model(text, "1 node, count <= 2")
         found = check_stabilization(of, claim_of(of, claim), Limits())
@@ -85,8 +84,8 @@ def test_memory_limit_in_raised_bound_search_is_recorded() -> None:
     text = changed(COUNTS, ("    odd: bool", "    wide: int 0..200000 = 0\n    odd: bool")) + wide
     of = model(text, "1 node, count <= 2")
     found = check_stabilization(of, claim_of(of, "is_odd"), Limits(memory_bytes=400_000))
-    assert (found.holds, found.reason, found.stopped) == (None, BEHIND, None)
-    assert limit_of(found) is Status.MEMORY
+    assert (found.holds, found.reason, found.stopped) == (None, Reason.STEADY_STATE_BEYOND_BOUNDS, None)
+    assert found.reached_limit is Status.MEMORY
 
 
 def test_steady_state_beyond_bound_is_found_by_raising_it() -> None:
@@ -120,7 +119,7 @@ on ping() from n:
 stays is_odd: odd
 """
     of = model(text, "1 node")
-    assert check_stabilization(of, claim_of(of, "is_odd"), Limits(), native=False).reason == HELD_UP
+    assert check_stabilization(of, claim_of(of, "is_odd"), Limits(), native=False).reason == Reason.TIMELOCK
 
 
 @needs_compiler

@@ -8,10 +8,11 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness.replay import InvalidCounterexampleError, confirm_violation
+from oneleader.modelcheck.liveness.errors import InvalidCounterexampleError
+from oneleader.modelcheck.liveness.replay import confirm_violation
+from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.liveness.stays import check_stays
 from oneleader.modelcheck.liveness.stays_model import iter_protected_quorums
-from oneleader.modelcheck.liveness.stays_outcome import ENDS, KEEPS, RESTLESS, UNHEARD
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.replay.run import replay
 from oneleader.modelcheck.replay.trace_file import read_trace
@@ -68,9 +69,9 @@ def beats(heeds: str, patience: str = "30 ms .. 40 ms") -> str:
 @pytest.mark.parametrize(
     ("text", "holds", "reason"),
     [
-        (beats("true"), False, ENDS),  # who hears nobody any more takes over
-        (beats("not leads"), True, KEEPS),
-        (beats("true", "10 ms"), None, RESTLESS),  # nobody has the patience for a single beat
+        (beats("true"), False, Reason.BECOMES_FALSE),  # who hears nobody any more takes over
+        (beats("not leads"), True, Reason.STAYS_TRUE),
+        (beats("true", "10 ms"), None, Reason.NO_STEADY_STATE),  # nobody has the patience for a single beat
     ],
 )
 def test_check_stays_gives_expected_verdicts(text: str, holds: bool | None, reason: str, native: bool) -> None:
@@ -185,7 +186,7 @@ def test_process_outside_all_quorums_is_paired_with_one() -> None:
         PATIENT.replace("ORDERED", "").replace("HEARS", "") + "define quorum(s: set of node): false\n", "2 nodes"
     )
     found = check_stays(of, claim_of(of, "well"), Limits())
-    assert (found.holds, found.reason) == (None, UNHEARD)
+    assert (found.holds, found.reason) == (None, Reason.NO_QUORUM)
 
 
 @needs_compiler
@@ -230,7 +231,7 @@ def test_bound_that_hides_steady_state_gives_unknown(native: bool) -> None:
     counting = text.replace("    ok := false", "    n := n + 1\n    reset patience") + ALONE
     of = model(counting, "2 nodes, n <= 0")
     found = check_stays(of, claim_of(of, "well"), Limits(), native=native)
-    assert (found.holds, found.reason, found.bounds) == (None, RESTLESS, ("n <= 0",))
+    assert (found.holds, found.reason, found.bounds) == (None, Reason.NO_STEADY_STATE, ("n <= 0",))
 
 
 @pytest.mark.parametrize(

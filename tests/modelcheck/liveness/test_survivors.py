@@ -75,12 +75,12 @@ def test_goal_that_needs_all_members_is_violated(native: bool) -> None:
     of = model(changed(CALLS, ("network: loss", "network: loss, duplication, reordering")), "3 nodes")
     assert recovered(of, "most", native=native).holds
     found = recovered(of, "all", native=native)
-    assert found.lost and "down and disconnected" in confirm_violation(found.trace, found.claim).clauses[0]
+    assert found.failing_states and "down and disconnected" in confirm_violation(found.trace, found.claim).clauses[0]
 
 
 @engines
 def test_survivors_follow_membership_changes(native: bool) -> None:
-    assert recovered(model(SHRINKS, "3 nodes"), "two_finish", native=native).lost
+    assert recovered(model(SHRINKS, "3 nodes"), "two_finish", native=native).failing_states
     fixed = changed(SHRINKS, ("members := {self}", "members := node"))
     assert recovered(model(fixed, "3 nodes"), "two_finish", native=native).holds
 

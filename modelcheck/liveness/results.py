@@ -1,0 +1,196 @@
+"""Define the results of checking liveness properties."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Literal
+
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.liveness.blocked_run import BlockedRun
+from oneleader.modelcheck.semantics.model import Name
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.fairness import Fairness
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Property
+from oneleader.spec.show import show_duration
+
+NO_FAIRNESS = Fairness(calm=False, apart=False, promises=())
+"""The empty fairness assumption, for specs that declare none."""
+
+
+class Reason(Enum):
+    """Why a property holds, is violated or is unknown. Each member has its verdict and a description."""
+
+    RECOVERABLE = True, "the goal is always reachable"
+    DEAD_END = False, "the goal becomes unreachable"
+    NO_PATH_WITHIN_BOUNDS = None, "no path to the goal was found"
+
+    IN_TIME = True, "the goal is reached within {latest}"
+    TOO_LATE = False, "reaching the goal can take {latest}, but the limit is {limit}"
+    NEVER_REACHED = False, "the goal may never be reached"
+    TIME_BEYOND_BOUNDS = None, "the worst case is {latest}"
+    TIMELOCK = None, "a run can reach a timelock, a state in which time cannot advance"
+
+    FAIR_RUNS_REACH_GOAL = True, "every fair run reaches the goal"
+    FAIR_COUNTEREXAMPLE = False, "a fair run never reaches the goal"
+    PREMISE_NEVER_TRUE = False, "the premise (left of `~>`) is never true"
+    PREMISE_BEYOND_BOUNDS = None, "the premise (left of `~>`) is never true"
+    NO_FAIR_RUN = None, "no run within the bounds satisfies the fairness assumption"
+    BOUND_BEFORE_GOAL = None, "before it reaches the goal, a run hits a bound"
+
+    STAYS_TRUE = True, "the condition stays true"
+    BECOMES_FALSE = False, "the condition can become false"
+    STABILIZES = True, "the condition stays true in every steady state"
+    FLAPS = False, "the condition can flap forever, even after faults stop"
+    STEADY_STATE_BEYOND_BOUNDS = None, "the steady state may lie beyond a bound"
+    NO_QUORUM = None, "there is no quorum"
+    NO_STEADY_STATE = None, "the condition holds in no steady state, even without faults"
+
+    def __init__(self, holds: bool | None, description: str) -> None:
+        self.holds = holds
+        self.description = description
+
+
+@immutable
+class BaseResult:
+    """What the results of all liveness properties have in common.
+
+    Attributes:
+        reason: The verdict and its cause, or None if the search was stopped.
+        states: The number of states explored after faults stop, or after the steady states of a `stays`.
+        bounds: The bounds that blocked relevant steps.
+        raised_by: The amount by which the bounds were raised after faults stop.
+        timing: A description of the timing assumptions.
+        trace: A counterexample, or the run that came closest to one.
+        blocked_run: A run to a bound, if that is why the result is unknown.
+        stopped: The limit that ended the search early. If it is set, nothing else is known.
+        stopped_later: The limit that ended a later search with higher bounds.
+    """
+
+    claim: Property
+    reason: Reason | None = None
+    states: int = 0
+    bounds: tuple[str, ...] = ()
+    raised_by: int = 0
+    timing: tuple[str, ...] = ()
+    seconds: float = 0.0
+    engine: Literal["native", "python"] = "native"
+    trace: Trace | None = None
+    blocked_run: BlockedRun | None = None
+    stopped: Status | None = None
+    stopped_later: Status | None = None
+
+    @property
+    def holds(self) -> bool | None:
+        """Whether the property holds, or None if that is unknown."""
+        return None if self.reason is None else self.reason.holds
+
+    @property
+    def is_violated(self) -> bool:
+        return self.holds is False
+
+    @property
+    def reached_limit(self) -> Status | None:
+        """The limit that ended the search, or a later search with higher bounds."""
+        return self.stopped or self.stopped_later
+
+    def describe(self) -> str:
+        """Return the reason as text, or an empty string if the search was stopped."""
+        return "" if self.reason is None else self.reason.description
+
+
+@immutable
+class GoalResult(BaseResult):
+    """The result of searching for a goal from every state in which faults can stop.
+
+    Attributes:
+        start_states: The number of those states, each counted once per set of permanently down processes.
+        failing_states: The number of them from which the goal is unreachable, or may never be reached in time.
+        blocked_states: The number of other start states for which one of `bounds` leaves the answer open.
+        max_down: The largest number of permanently down processes.
+        symmetric: Whether symmetry reduction was used.
+    """
+
+    start_states: int = 0
+    failing_states: int = 0
+    blocked_states: int = 0
+    max_down: int = 0
+    symmetric: bool = False
+
+
+@immutable
+class RecoversResult(GoalResult):
+    """The result of checking a `recovers` property.
+
+    Attributes:
+        is_proved: Whether a recovery proof replaced the search. No states were counted in that case.
+        needs_old_messages: Whether the property holds only because messages sent before stabilization can still
+            arrive, although the network may lose them. None if a bound or a limit left this question open.
+        run_without_old_messages: The steps after which losing them leaves a dead end. The Python engine provides none.
+        extra_capacity: How many more messages a channel can hold after stabilization.
+    """
+
+    is_proved: bool = False
+    needs_old_messages: bool | None = False
+    run_without_old_messages: tuple[str, ...] = ()
+    extra_capacity: int = 0
+
+    def describe(self) -> str:
+        if self.reason is not Reason.NO_PATH_WITHIN_BOUNDS:
+            return super().describe()
+        states = "1 state" if self.blocked_states == 1 else f"{self.blocked_states:,} of {self.start_states:,} states"
+        return f"{super().describe()} from {states}"
+
+
+@immutable
+class BoundedResponseResult(GoalResult):
+    """The result of checking a `recovers ... within` property. Its trace is a run that takes the longest time.
+
+    Attributes:
+        latest: The worst-case time to the goal after faults stop, in milliseconds, or None if a run never reaches it.
+        waiting_states: The number of start states in which the goal does not hold yet.
+        timelocked_states: The number of start states from which a timelock can occur before the goal.
+    """
+
+    latest: int | None = 0
+    waiting_states: int = 0
+    timelocked_states: int = 0
+
+    @property
+    def limit(self) -> int:
+        assert self.claim.within is not None
+        return self.claim.within
+
+    def describe(self) -> str:
+        latest = show_duration(self.latest or 0) + (" or more" if self.blocked_states else "")
+        return super().describe().format(latest=latest, limit=show_duration(self.limit))
+
+
+@immutable
+class LeadsToResult(BaseResult):
+    """The result of checking a `leads_to` property under `fairness`.
+
+    Attributes:
+        steps: The number of edges between the explored states.
+        rebased: The names of the counters that were normalized to their minimum.
+    """
+
+    fairness: Fairness = NO_FAIRNESS
+    steps: int = 0
+    rebased: tuple[str, ...] = ()
+
+
+@immutable
+class StaysResult(BaseResult):
+    """The result of checking a `stays` property.
+
+    Attributes:
+        spared: The process and its quorum, which can always communicate.
+        steady_states: The number of steady states that were checked.
+    """
+
+    spared: tuple[Name, ...] = ()
+    steady_states: int = 0
+
+
+LivenessResult = RecoversResult | LeadsToResult | BoundedResponseResult | StaysResult
