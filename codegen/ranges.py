@@ -12,12 +12,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import TypeVar, assert_never
 
-from oneleader.codegen.inline import inline_definitions, kind_of, walk
+from oneleader.codegen.inline import kind_of
 from oneleader.codegen.instance import find_start_handlers
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
+from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import IntType, NatType, NumberType, Type, find_numeric_type
 
 Key = TypeVar("Key")
@@ -108,7 +109,7 @@ def _analyze_properties(result: Ranges) -> None:
             _record_numbers(protocol.leader.elected_by, kind, {}, result)
     for prop in protocol.properties:
         for expression in (prop.expression, *([prop.then] if prop.then is not None else [])):
-            for part in walk(expression):
+            for part in walk_expression(expression):
                 _bind(part, result)
             _record_numbers(expression, prop.about or "", {}, result)
 
@@ -222,7 +223,7 @@ def _assign(statement: ir.Assign, kind: str, environment: Environment, result: R
 
 def _record_numbers(expression: ir.Expression, kind: str, environment: Environment, result: Ranges) -> None:
     """Widen the overall range to cover every number that an expression computes."""
-    for part in walk(inline_definitions(expression, result.instance.protocol)):
+    for part in walk_expression(inline_definitions(expression, result.instance.protocol)):
         if isinstance(part, ir.Arithmetic | ir.Constant | ir.Size) and find_numeric_type(part.type) is not None:
             result.all = hull(result.all, _evaluate(part, kind, environment, result))
 

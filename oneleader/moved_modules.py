@@ -233,6 +233,7 @@ MOVED_MODULES = {
     "spec.confusions": "spec.foreign_syntax",
     "spec.extent": "spec.size_limits",
     "spec.failure": "spec.parse_failure",
+    "spec.fields": "spec.traversal",
     "spec.known": "spec.narrowing",
     "spec.mistakes": "spec.syntax_errors",
     "spec.shipped": "spec.builtin",

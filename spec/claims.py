@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
-from oneleader.spec.definitions import declare_majority, walk_expression
+from oneleader.spec.definitions import declare_majority
 from oneleader.spec.expressions import check_condition, check_expression
 from oneleader.spec.flatten import split_pair
 from oneleader.spec.lint_writes import WRITES_FOLLOW_TOKENS
@@ -21,6 +21,7 @@ from oneleader.spec.narrowing import find_narrowed_options, reject_unbound_optio
 from oneleader.spec.order import encode_pair
 from oneleader.spec.settings import resolve_fault
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import expect_order
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
 

@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import field_names, find_nodes
 from oneleader.spec.types import ProcessType
 
 PAUSED: Final = "paused"
@@ -128,8 +128,8 @@ def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[ir.Fault,
     since_edges = [
         ((kind, statement.since), (kind, statement.timer))
         for kind, body in _iter_bodies(protocol)
-        for statement in _iter_statements(body)
-        if isinstance(statement, ir.Reset) and statement.since is not None
+        for statement in find_nodes(body, ir.Reset)
+        if statement.since is not None
     ]
     tops = {**longest, **{since: longest.get(since, 0) for since, _ in since_edges}}
     paused = {kind.name for kind in protocol.kinds for f in faults if _can_pause(f) and f.happens_to(kind.name)}
@@ -224,11 +224,3 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> dict
 def _iter_bodies(protocol: Protocol) -> Iterator[tuple[str, tuple[ir.Statement, ...]]]:
     yield from ((handler.kind, handler.body) for handler in protocol.handlers)
     yield from ((procedure.kind, procedure.body) for procedure in protocol.procedures)
-
-
-def _iter_statements(body: tuple[ir.Statement, ...]) -> Iterator[ir.Statement]:
-    for statement in body:
-        yield statement
-        if isinstance(statement, ir.If):
-            for arm in statement.arms:
-                yield from _iter_statements(arm.body)

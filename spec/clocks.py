@@ -23,7 +23,7 @@ not the case under pauses: the timers of a paused process can stay armed indefin
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, assert_never
 
@@ -38,9 +38,8 @@ from oneleader.spec.clock_limits import (
     refuse_what_stops_time,
 )
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.fields import field_names
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import Span
+from oneleader.spec.traversal import transform_tree
 from oneleader.spec.types import BOOL, IntType, ProcessType
 
 AGE = "age"
@@ -293,16 +292,3 @@ class _Rewriting:
                     return node
 
         return transform_tree(part, changed)
-
-
-def transform_tree(part: Any, change: Callable[[Any], Any]) -> Any:
-    """Apply `change` bottom-up to every dataclass node in `part`, sharing the subtrees that do not change."""
-    if isinstance(part, tuple):
-        elements = tuple(transform_tree(element, change) for element in part)
-        return part if all(new is old for new, old in zip(elements, part, strict=True)) else elements
-    names = field_names(type(part))
-    if names is None or isinstance(part, Span):
-        return part
-    field_values = ((name, getattr(part, name)) for name in names)
-    updates = {name: new for name, value in field_values if (new := transform_tree(value, change)) is not value}
-    return change(replace(part, **updates) if updates else part)

@@ -6,15 +6,14 @@ A definition is checked on first use, so definitions can appear in any order.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import get_args
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.declarations import bind_parameters
-from oneleader.spec.fields import field_names
 from oneleader.spec.names import AlreadyReportedError, Context, Names
 from oneleader.spec.narrowing import reject_unbound_options
 from oneleader.spec.source import NOWHERE, Span
+from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import NAT, ProcessType, SetType
 
@@ -128,28 +127,6 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
 
 def reads_others(part: ir.Expression) -> bool:
     return isinstance(part, ir.Read) and not isinstance(part.process, ir.Self)
-
-
-_EXPRESSION_CLASSES = frozenset(get_args(ir.Expression))
-
-
-def children(expression: ir.Expression) -> Iterator[ir.Expression]:
-    """Yield the direct subexpressions of `expression`."""
-    if isinstance(expression, ir.MessageQuantification | ir.LeaderQuantification):
-        yield expression.body
-        return
-    for name in field_names(type(expression)) or ():
-        value = getattr(expression, name)
-        for part in value if isinstance(value, tuple) else (value,):
-            if type(part) in _EXPRESSION_CLASSES and not (name == "variable" and isinstance(part, ir.Local)):
-                yield part
-
-
-def walk_expression(expression: ir.Expression) -> Iterator[ir.Expression]:
-    """Yield `expression` and all its subexpressions, without entering the definitions that it calls."""
-    yield expression
-    for child in children(expression):
-        yield from walk_expression(child)
 
 
 def walk_with_definitions(expression: ir.Expression, names: Names) -> Iterator[ir.Expression]:

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
-from itertools import chain
 from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.fields import field_names
 from oneleader.spec.lint_writes import find_unfenced_writes
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.source import NOWHERE, Span
+from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes, walk_with_callees
 
 
 def check_structure(protocol: Protocol) -> Iterator[Diagnostic]:
@@ -40,49 +39,9 @@ def find_warnings(protocol: Protocol) -> Iterator[Diagnostic]:
         )
 
 
-_MAX_CACHED_WALKS = 2048
-_walks_by_id: dict[int, tuple[object, ...]] = {}
-"""Recent results of `walk_nodes`. Each contains its root, so no other object can have that `id`."""
-
-
-def walk_nodes(whole: object) -> Iterator[object]:
-    """Yield `whole` and all tuples and dataclass nodes in it, in preorder. The nodes must be immutable."""
-    if isinstance(whole, tuple):
-        return chain((whole,), *map(walk_nodes, whole))
-    # The analyses walk the same handlers and properties for every model. Hashing a node would cost as much as a walk.
-    nodes = _walks_by_id.get(id(whole))
-    if nodes is None:
-        if len(_walks_by_id) >= _MAX_CACHED_WALKS:
-            _walks_by_id.clear()
-        nodes = _walks_by_id[id(whole)] = tuple(_iter_nodes(whole))
-    return iter(nodes)
-
-
-def _iter_nodes(whole: object) -> Iterator[object]:
-    stack = [whole]
-    while stack:
-        part = stack.pop()
-        yield part
-        if isinstance(part, tuple):
-            stack.extend(reversed(part))
-            continue
-        if type(part) is Span:  # Spans are frequent, and contain only numbers.
-            continue
-        for name in reversed(field_names(type(part)) or ()):
-            value = getattr(part, name)
-            if isinstance(value, tuple) or field_names(type(value)) is not None:
-                stack.append(value)
-
-
-def list_bodies(protocol: Protocol, kind: str) -> tuple[tuple[ir.Statement, ...], ...]:
-    """Return the bodies of all handlers and procedures of a process type."""
-    handlers = tuple(handler.body for handler in protocol.handlers if handler.kind == kind)
-    return (*handlers, *(procedure.body for procedure in protocol.procedures if procedure.kind == kind))
-
-
 def _check_recursion(protocol: Protocol) -> Iterator[Diagnostic]:
     calls = {
-        procedure.name: sorted({part.procedure for part in walk_nodes(procedure.body) if isinstance(part, ir.Call)})
+        procedure.name: sorted({part.procedure for part in find_nodes(procedure.body, ir.Call)})
         for procedure in protocol.procedures
     }
     try:
@@ -164,7 +123,7 @@ def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
 def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
     for kind in protocol.kinds:
         bodies = [body for body in _list_routines(protocol) if body.kind == kind.name]
-        reset = {p.timer for body in bodies for p in walk_nodes(body.body) if isinstance(p, ir.Reset)}
+        reset = {p.timer for body in bodies for p in find_nodes(body.body, ir.Reset)}
         handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
         for timer in kind.timers:
             if timer.name not in reset:
@@ -181,9 +140,9 @@ def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
 
 def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
     used = [h.guard for h in protocol.handlers if h.guard is not None], [b.body for b in _list_routines(protocol)]
-    by_handlers = reads(protocol, tuple(used[0]) + tuple(used[1]))
+    by_handlers = find_reads(protocol, tuple(used[0]) + tuple(used[1]))
     elsewhere: tuple[object, ...] = (*protocol.properties, *((protocol.leader,) if protocol.leader else ()))
-    anywhere = by_handlers | reads(protocol, elsewhere)
+    anywhere = by_handlers | find_reads(protocol, elsewhere)
     for kind in protocol.kinds:
         for variable in kind.variables:
             place = (kind.name, variable.name)
@@ -207,32 +166,17 @@ def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str
     The property is checked only on steps that change one of these for some process, like `[P]_v` in TLA+. A step that
     changes only messages or dead values therefore cannot violate it.
     """
-    return frozenset(reads(protocol, (claim.expression,)))
-
-
-def reads(protocol: Protocol, whole: tuple[object, ...]) -> set[tuple[str, str]]:
-    """Return what the nodes in `whole` read, including through definitions, in the format of `reads_of_step`."""
-    locations: set[tuple[str, str]] = set()
-    for part in walk_nodes(whole):
-        if isinstance(part, ir.Read):
-            locations.add((getattr(part.process.type, "kind", ""), part.variable))
-        if isinstance(part, ir.IsArmed):
-            locations.add((getattr(part.process.type, "kind", ""), part.timer))
-        if isinstance(part, ir.IsUp):
-            locations.add((getattr(part.process.type, "kind", ""), "up"))
-        if isinstance(part, ir.Apply):
-            locations |= reads(protocol, (protocol.definition(part.definition).body,))
-    return locations
+    return frozenset(find_reads(protocol, (claim.expression,)))
 
 
 def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
     statements: tuple[ir.Statement, ...] = tuple(s for body in _list_routines(protocol) for s in body.body)
-    called = {part.procedure for part in walk_nodes(statements) if isinstance(part, ir.Call)}
+    called = {part.procedure for part in find_nodes(statements, ir.Call)}
     for procedure in protocol.procedures:
         if procedure.name not in called:
             yield Diagnostic("W0606", f"`{procedure.name}` is never called", procedure.span, "unused procedure")
     whole = (protocol.handlers, protocol.procedures, protocol.properties, protocol.leader or (), protocol.definitions)
-    applied = {part.definition for part in walk_nodes((whole, protocol.refines or ())) if isinstance(part, ir.Apply)}
+    applied = {part.definition for part in find_nodes((whole, protocol.refines or ()), ir.Apply)}
     # A compound definition is flattened into one definition per part, and these share a span.
     used = {definition.span for definition in protocol.definitions if definition.name in applied}
     unused = {
@@ -248,13 +192,8 @@ def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
 def _check_volatile_votes(protocol: Protocol) -> Iterator[Diagnostic]:
     """Warn if `elected by` reads a voter's non-durable variable, because votes must survive a restart."""
     leader = protocol.leader
-    pending: list[object] = [] if leader is None or leader.elected_by is None else [leader.elected_by]
-    while pending:
-        for part in walk_nodes(pending.pop()):
-            if isinstance(part, ir.Apply):
-                pending.append(protocol.definition(part.definition).body)
-            if not isinstance(part, ir.Read) or isinstance(part.process, ir.Self):
-                continue
+    for part in walk_with_callees(protocol, leader and leader.elected_by):
+        if isinstance(part, ir.Read) and not isinstance(part.process, ir.Self):
             kind = protocol.kind(getattr(part.process.type, "kind", ""))
             if not kind.variable(part.variable).durable:
                 yield Diagnostic(

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import Value
 
 _Fact = tuple[str, Value]
@@ -50,15 +50,8 @@ def find_unanswered_confirmations(protocol: Protocol) -> Iterator[Diagnostic]:
 
 def _collect_sent_messages(protocol: Protocol, handler: ir.Handler) -> set[str]:
     """Return the names of the messages that a handler may send, including through procedures."""
-    messages: set[str] = set()
-    bodies = [handler.body]
-    while bodies:
-        for part in walk_nodes(bodies.pop()):
-            if isinstance(part, ir.Send | ir.Broadcast):
-                messages.add(part.message)
-            elif isinstance(part, ir.Call):
-                bodies.append(protocol.procedure(part.procedure).body)
-    return messages
+    nodes = walk_with_callees(protocol, handler.body)
+    return {node.message for node in nodes if isinstance(node, ir.Send | ir.Broadcast)}
 
 
 def _extract_facts(condition: ir.Expression | None) -> Iterator[_Fact]:

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_with_callees
 
 
 def find_unreset_timers(protocol: Protocol) -> Iterator[Diagnostic]:
@@ -19,7 +19,7 @@ def find_unreset_timers(protocol: Protocol) -> Iterator[Diagnostic]:
     for handler in protocol.handlers:
         if not isinstance(handler.event, ir.OnTimeout) or _falsifies_guard(handler.guard, handler.body):
             continue
-        steps = tuple(_iter_handler_nodes(protocol, handler))
+        steps = tuple(walk_with_callees(protocol, handler.body))
         peer_messages = {message.name for message in protocol.messages if message.sender == message.receiver}
         sends_to_peers = any(
             isinstance(step, ir.Send | ir.Broadcast) and step.message in peer_messages for step in steps
@@ -33,16 +33,6 @@ def find_unreset_timers(protocol: Protocol) -> Iterator[Diagnostic]:
                 "if its messages are lost, the protocol may stall",
                 f"timers are one-shot; end the handler with `reset {timer}`",
             )
-
-
-def _iter_handler_nodes(protocol: Protocol, handler: ir.Handler) -> Iterator[object]:
-    """Yield all nodes of the handler's body and of the procedures that it calls, which are never recursive."""
-    bodies = [handler.body]
-    while bodies:
-        for part in walk_nodes(bodies.pop()):
-            yield part
-            if isinstance(part, ir.Call):
-                bodies.append(protocol.procedure(part.procedure).body)
 
 
 def _falsifies_guard(guard: ir.Expression | None, body: tuple[ir.Statement, ...]) -> bool:

@@ -13,8 +13,8 @@ from dataclasses import replace
 from typing import TypeAlias
 
 from oneleader.spec import syntax
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import contains_node, walk_nodes
 
 Declaration: TypeAlias = (
     syntax.HandlerItem
@@ -91,7 +91,7 @@ class _Inference:
             if (
                 not isinstance(declaration, syntax.DefinitionItem | syntax.PropertyItem)
                 or self._find_members(declaration)
-                or any(isinstance(node, syntax.SelfLiteral) for node in walk_nodes(declaration))
+                or contains_node(declaration, syntax.SelfLiteral)
             ):
                 pending.append(_get_slot(declaration))
         slots: set[Slot] = set()

@@ -19,12 +19,11 @@ from oneleader.spec.early_limits import (
     report_too_deep_when_inlined,
     report_too_large,
 )
-from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.settings import MAX_SIZE
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import field_names, find_nodes
 from oneleader.spec.types import count_of
 
 MAX_LOOP_DEPTH = 12
@@ -102,7 +101,7 @@ def _iter_extents(protocol: Protocol) -> Iterator[tuple[Extent, Span]]:
     for definition in protocol.definitions:  # Each definition is listed after those that it uses.
         known[ir.Apply, definition.name] = measure_extent(definition.body, known)
     calls = {
-        procedure.name: {part.procedure for part in walk_nodes(procedure.body) if isinstance(part, ir.Call)}
+        procedure.name: {part.procedure for part in find_nodes(procedure.body, ir.Call)}
         for procedure in protocol.procedures
     }
     for name in TopologicalSorter(calls).static_order():

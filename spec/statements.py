@@ -9,13 +9,14 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.assignments import check_assignment
 from oneleader.spec.declarations import bind_all
-from oneleader.spec.definitions import children, walk_with_definitions
+from oneleader.spec.definitions import walk_with_definitions
 from oneleader.spec.expressions import check_condition, check_expression, check_set, check_values
 from oneleader.spec.flatten import infer_shape
 from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import iter_subexpressions
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
@@ -275,7 +276,7 @@ def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Nam
         return []
     if isinstance(expression, ir.Read):
         return [expression]
-    reads = [read for child in children(expression) for read in _find_shared_reads(child, variable, names)]
+    reads = [read for child in iter_subexpressions(expression) for read in _find_shared_reads(child, variable, names)]
     definition_reads = (
         [part for part in walk_with_definitions(expression, names) if isinstance(part, ir.Read)]
         if hasattr(expression, "definition")

@@ -15,11 +15,11 @@ from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.identity import identity, type_form
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Broadcast, Protocol, Send
 from oneleader.spec.show import show_duration
 from oneleader.spec.source import Source, Span
+from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import Type
 
 Place = tuple[str, str]
@@ -121,7 +121,7 @@ def parse_initializers(said: Iterable[str], old: Protocol, new: Protocol) -> tup
         with_value = parse(Source("--begin", f"define begins(): {value}\n")).items[0]
         assert isinstance(with_value, syntax.DefinitionItem)
         source_spec = new if any(name == old_name for _, old_name in map_durable_parts(old)) else old
-        words = (part.word.text for part in walk_nodes(with_value.body) if isinstance(part, syntax.NameOf))
+        words = (part.word.text for part in find_nodes(with_value.body, syntax.NameOf))
         if (lost := next((word for word in words if word in _find_volatile_names(source_spec)), None)) is not None:
             span = Span(1, 1, 1, len(text) + 1)
             message = f"`{lost}` is not durable, so it is lost when a {source_spec.name} node stops"

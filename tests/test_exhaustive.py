@@ -30,8 +30,6 @@ DEFAULTS = {
     "modelcheck.proof.inference.small_state.State._open_in": "the default treats all variables as open",
     "modelcheck.proof.inference.small_state.State.among_the_nearest": "looks at leading quantifiers alone",
     "modelcheck.proof.recovery.obligation._mentions_messages_throughout": "other conditions are encoded and examined",
-    "codegen.inline._bound_by": "other expressions bind nothing",
-    "codegen.inline.inline_definitions.of": "walks a tree, and looks for a few kinds of nodes",
     "codegen.lean.expressions.match_ballot": "other numbers are no ballots",
     "codegen.murphi.expressions.extract_parameters": "other values are given by their place",
     "codegen.murphi.statements._assign_set": "other sets are assigned entry by entry",

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import assert_never
 
-from oneleader.codegen.inline import free_locals, inline_definitions
 from oneleader.codegen.instance import Names
 from oneleader.codegen.lean.names import LeanNames
 from oneleader.codegen.lean.text import (
@@ -40,10 +39,10 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
+from oneleader.spec.traversal import contains_node, inline_definitions, list_free_locals
 
 SIGNS = {
     ir.Comparison.LESS: "<",
@@ -416,10 +415,7 @@ def reads_state(definition: ir.Definition, protocol: Protocol) -> bool:
     """Return whether a definition that belongs to no process type nevertheless reads the state."""
     if definition.kind is not None:
         return False
-    return any(
-        isinstance(part, ir.Read | ir.IsArmed | ir.IsUp)
-        for part in walk_nodes(inline_definitions(definition.body, protocol))
-    )
+    return contains_node(inline_definitions(definition.body, protocol), ir.Read | ir.IsArmed | ir.IsUp)
 
 
 def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -> Text:
@@ -466,7 +462,7 @@ def _apply_one_point_rule(
             sides = ((part.left, part.right), (part.right, part.left))
             for variable, value in sides:
                 is_free = isinstance(variable, ir.Local) and variable.identity in bound_identities - substitution.keys()
-                is_known = not bound_identities & {other.identity for other in free_locals(value)}
+                is_known = not bound_identities & {other.identity for other in list_free_locals(value)}
                 if (
                     is_free
                     and is_known

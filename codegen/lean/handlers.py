@@ -32,9 +32,9 @@ from oneleader.spec.environment import (
     steps_of_faults,
 )
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import (
     BoolType,
     EnumType,

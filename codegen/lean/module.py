@@ -32,9 +32,9 @@ from oneleader.codegen.lean.statements import may_fail
 from oneleader.codegen.lean.text import Bound, comment, value_name
 from oneleader.codegen.lean.theorems import ProofHints, emit_main_theorem, emit_theorems
 from oneleader.spec.instance import Instance
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Definition, Protocol
 from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import EnumType, IntType
 
 

@@ -10,9 +10,9 @@ from oneleader.codegen.lean.text import KEYWORDS
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Definition, Fault, Neighbour, Protocol
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import contains_node
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -148,7 +148,7 @@ def allocate_names(instance: Instance, fails: bool) -> LeanNames:
     fields = dict(_fields(instance, Names(KEYWORDS | kinds.keys() | set(kinds.values())), fails))
     single = frozenset(kind for kind in kinds if instance.size(kind) == 1 and kind not in {*ordered, *quorums})
     declarations = (protocol.handlers, protocol.procedures, protocol.definitions, protocol.properties, protocol.leader)
-    rings = ordered if any(isinstance(part, Neighbour) for part in walk_nodes(declarations)) else ()
+    rings = ordered if contains_node(declarations, Neighbour) else ()
     return LeanNames(
         instance,
         names,

@@ -24,8 +24,8 @@ from oneleader.codegen.lean.text import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_nodes
 
 Lines = list[str]
 FAILED = ("failed",)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import NamedTuple, assert_never
 
-from oneleader.codegen.inline import free_locals, inline_definitions, is_scalar, kind_of, walk
+from oneleader.codegen.inline import is_scalar, kind_of
 from oneleader.codegen.instance import Names
 from oneleader.codegen.murphi.history_variables import quantify_leaders, quantify_messages
 from oneleader.codegen.murphi.names import Tables, format_constant, process_constants, translate_type
@@ -37,6 +37,7 @@ from oneleader.codegen.murphi.values import (
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.traversal import inline_definitions, list_free_locals, walk_expression
 from oneleader.spec.types import MapType, SetType, Type, is_number
 
 
@@ -380,13 +381,13 @@ def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
         return name
 
     me = None
-    self_reference = next((part for part in walk(tree) if isinstance(part, ir.Self)), None)
+    self_reference = next((part for part in walk_expression(tree) if isinstance(part, ir.Self)), None)
     if self_reference is not None:
         assert scope.me is not None
         parameters.append(f"self: {tables.kinds[self_reference.type.kind].type}")
         arguments.append(scope.me.text)
         me = Code("self")
-    for local in free_locals(tree):
+    for local in list_free_locals(tree):
         argument_value = scope.locals[local.identity]
         of = translate_type(local.type, None, tables)
         match argument_value:
@@ -413,7 +414,9 @@ def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
     before = None
     if scope.before is not None:
         before = {}
-        for kind in {kind_of(p.process.type) for p in walk(tree) if isinstance(p, ir.Read | ir.IsArmed | ir.IsUp)}:
+        for kind in {
+            kind_of(p.process.type) for p in walk_expression(tree) if isinstance(p, ir.Read | ir.IsArmed | ir.IsUp)
+        }:
             kind_names = tables.kinds[kind]
             before[kind] = parameter(scope.before[kind], kind_names.states_type, scope.before[kind])
     return FunctionSignature(parameters, arguments, Scope(tables, me, inner, names, before))

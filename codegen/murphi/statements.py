@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import assert_never
 
-from oneleader.codegen.inline import inline_definitions, is_scalar, kind_of, mentions, walk
+from oneleader.codegen.inline import is_scalar, kind_of, mentions
 from oneleader.codegen.instance import Names, format_comment, quote
 from oneleader.codegen.murphi.expressions import Scope, translate_scalar, translate_set, translate_value
 from oneleader.codegen.murphi.names import Tables, translate_type
@@ -15,6 +15,7 @@ from oneleader.codegen.ranges import exceeds_type
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import inline_definitions, walk_expression
 
 
 @dataclass
@@ -258,7 +259,7 @@ def _translate_for(statement: ir.For, body: Body) -> list[str]:
     domain = translate_set(statement.domain, body.scope)
     lines: list[str] = []
     written = inline_definitions(statement.domain, tables.instance.protocol)
-    if any(isinstance(part, ir.Read) for part in walk(written)) and _may_assign(statement.body, written):
+    if any(isinstance(part, ir.Read) for part in walk_expression(written)) and _may_assign(statement.body, written):
         # The loop iterates over the value that the set had when the loop started.
         copy = body.declare("domain", statement.domain.type)
         lines += store(copy, statement.domain.type, domain, body)

@@ -40,9 +40,9 @@ from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.protocol import Variable as DeclaredVariable
+from oneleader.spec.traversal import find_nodes, list_bodies, walk_with_callees
 from oneleader.spec.types import EnumType, MapType, NatType, ProcessType, SetType
 
 TEMPLATES = create_environment("oneleader.codegen.python")
@@ -318,9 +318,7 @@ def _build_leadership(protocol: Protocol, kind: ir.ProcessKind, names: Names) ->
     leader = _get_leader(protocol, kind)
     if leader is None:
         return None
-    resets = [
-        part for body in list_bodies(protocol, kind.name) for part in walk_nodes(body) if isinstance(part, ir.Reset)
-    ]
+    resets = [part for body in list_bodies(protocol, kind.name) for part in find_nodes(body, ir.Reset)]
     counted = {reset.since for reset in resets if reset.timer == leader.until and reset.since is not None}
     confirmation = None
     if (by := leader.confirmed_by) is not None:
@@ -338,19 +336,15 @@ def _build_leadership(protocol: Protocol, kind: ir.ProcessKind, names: Names) ->
 def _find_used_definitions(protocol: Protocol, kind: ir.ProcessKind) -> tuple[ir.Definition, ...]:
     """Return the definitions that a process type uses, directly or indirectly, in declaration order."""
     leader = _get_leader(protocol, kind)
-    pending: list[object] = [handler for handler in protocol.handlers if handler.kind == kind.name]
-    pending += [procedure for procedure in protocol.procedures if procedure.kind == kind.name]
+    roots: list[object] = [handler for handler in protocol.handlers if handler.kind == kind.name]
+    roots += [procedure for procedure in protocol.procedures if procedure.kind == kind.name]
     needed: set[str] = set()
     if leader is not None:
-        pending += [leader.condition, leader.token]
+        roots += [leader.condition, leader.token]
         if leader.confirmed_by is not None:
             needed.add(_find_quorum(protocol, kind).name)
-            pending.append(_find_quorum(protocol, kind))
-    while pending:
-        for part in walk_nodes(pending.pop()):
-            if isinstance(part, ir.Apply) and part.definition not in needed:
-                needed.add(part.definition)
-                pending.append(protocol.definition(part.definition))
+            roots.append(_find_quorum(protocol, kind))
+    needed |= {node.definition for node in walk_with_callees(protocol, tuple(roots)) if isinstance(node, ir.Apply)}
     return tuple(declared for declared in protocol.definitions if declared.name in needed)
 
 

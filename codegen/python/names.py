@@ -7,8 +7,8 @@ import keyword
 from collections.abc import Collection
 from itertools import chain, count
 
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import EnumType, MapType, OptionType, Type
 
 OWN = frozenset(
@@ -80,7 +80,7 @@ def enum_names(protocol: Protocol) -> dict[EnumType, str]:
     """Name each enumeration. An anonymous one is named after the first variable or parameter that uses it."""
     places: list[tuple[str, Type]] = [(v.name, v.type) for kind in protocol.kinds for v in kind.variables]
     places += [place for message in protocol.messages for place in message.parameters]
-    places += [("choice", part) for part in walk_nodes(protocol) if isinstance(part, EnumType)]
+    places += [("choice", part) for part in find_nodes(protocol, EnumType)]
     taken = {*OWN, *(class_name(message.name) for message in protocol.messages)}
     taken |= {attribute_name(name) for name, _ in places}
     names: dict[EnumType, str] = {}

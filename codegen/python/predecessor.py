@@ -13,9 +13,9 @@ from oneleader.codegen.python.values import add_range_check, format_annotation, 
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Apply, Expression, ProcessKind
 from oneleader.spec.source import Source
+from oneleader.spec.traversal import contains_node
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import EnumType, MapType
 from oneleader.spec.upgrade import SpecChange, is_founded_anew, map_durable_parts
@@ -96,7 +96,7 @@ def _migrate_variables(going: SpecChange, kind: ProcessKind) -> Iterator[tuple[s
                 yield attribute_name(name), f"now.{attribute_name(name)}"
                 continue
             value = _check_expression(going, kind, expressions[whole], name.removeprefix(whole))
-            if any(isinstance(part, Apply) for part in walk_nodes(value)):
+            if contains_node(value, Apply):
                 raise UnsupportedConstructError(
                     f"definitions in --begin '{whole} = {expressions[whole]}'; write out the expression"
                 )

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import PurePath
 from textwrap import fill
 
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import walk_nodes
 
 INDENT = "    "
 QUOTE_COLUMNS = 110

@@ -10,12 +10,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
-from oneleader.codegen.inline import inline_definitions, kind_of, walk
+from oneleader.codegen.inline import kind_of
 from oneleader.codegen.instance import Names
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import Value
 
 ATOM, SUM, COMPARISON, OTHER = range(4)
@@ -429,7 +430,11 @@ def _translate_application(expression: ir.Apply, place: Context) -> Text:
     """Translate a use of a definition. It is inlined if it reads a variable that the handler has already changed."""
     protocol = place.known.instance.protocol
     body = inline_definitions(expression, protocol)
-    own = [part.variable for part in walk(body) if isinstance(part, ir.Read) and isinstance(part.process, ir.Self)]
+    own = [
+        part.variable
+        for part in walk_expression(body)
+        if isinstance(part, ir.Read) and isinstance(part.process, ir.Self)
+    ]
     if any(place.own(variable) is not None for variable in own):
         return translate_expression(body, place)
     process = [] if expression.process is None else [translate_expression(expression.process, place).text]

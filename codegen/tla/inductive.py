@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from oneleader.codegen.inline import inline_definitions, walk
 from oneleader.codegen.instance import compute_link_capacity
 from oneleader.codegen.tla.actions import TlaModule, set_of_values
 from oneleader.codegen.tla.effects import record
@@ -23,6 +22,7 @@ from oneleader.codegen.tla.typing import NONE_OF, PROCESS, annotate
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
+from oneleader.spec.traversal import inline_definitions, walk_expression
 from oneleader.spec.types import NatType, ProcessType, Type, find_numeric_type
 
 
@@ -348,7 +348,7 @@ def _of_each(
     """Return whether a formula is syntactically known to hold of a set exactly if it holds of each singleton subset."""
 
     def free(part: ir.Expression) -> bool:
-        return not any(isinstance(inner, barred) for inner in walk(part))
+        return not any(isinstance(inner, barred) for inner in walk_expression(part))
 
     match expression:
         case ir.Quantification(ir.Quantifier.FORALL, _, domain, body):
@@ -392,7 +392,7 @@ def _up_of_leader(module: TlaModule) -> frozenset[str]:
 
 def _read_by(expression: ir.Expression, module: TlaModule) -> Iterator[str]:
     known, protocol = module.known, module.instance.protocol
-    for part in walk(_inline(expression, module)):
+    for part in walk_expression(_inline(expression, module)):
         match part:
             case ir.Read(process, variable) if isinstance(process.type, ProcessType):
                 yield known.variables[process.type.kind, variable]

@@ -35,9 +35,9 @@ from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.semantics.renaming import begin_alike, rename_packet, rename_values
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Local as Parameter
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import contains_node, find_nodes
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -113,7 +113,7 @@ def find_dead_messages(
 
 def observes_network(claims: tuple[ir.Property, ...]) -> bool:
     """Return whether a property quantifies over in-flight messages, and can therefore observe a dead one."""
-    return any(isinstance(part, ir.MessageQuantification) for part in walk_nodes(claims))
+    return contains_node(claims, ir.MessageQuantification)
 
 
 def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budget, covers: bool) -> DeadMessages:
@@ -391,7 +391,7 @@ class _ReceiverAnalysis:
 def _find_unicast_messages(protocol: Protocol) -> frozenset[str]:
     """Return the messages that appear in a `send`. Unlike broadcasts, these can reach their own sender."""
     bodies = (*(handler.body for handler in protocol.handlers), *(item.body for item in protocol.procedures))
-    return frozenset(part.message for part in walk_nodes(bodies) if isinstance(part, ir.Send))
+    return frozenset(part.message for part in find_nodes(bodies, ir.Send))
 
 
 # Abstract execution of handlers --------------------------------------------------------------------------------------

@@ -21,12 +21,11 @@ from oneleader.modelcheck.analysis.budget import DEFAULT_BUDGET_STEPS, Budget
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import hidden_variables
-from oneleader.spec.definitions import children
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_bodies, walk_with_callees
 from oneleader.spec.types import BoolType, EnumType, Value
 
 Values = frozenset[Value]
@@ -115,9 +114,7 @@ def find_always_armed_timers(model: Model, until: float = math.inf) -> frozenset
     effort = Budget(DEFAULT_BUDGET_STEPS, until)
     timers = set()
     for kind in model.protocol.kinds:
-        stopped = {
-            part.timer for part in walk_nodes(list_bodies(model.protocol, kind.name)) if isinstance(part, ir.Stop)
-        }
+        stopped = {part.timer for part in find_nodes(list_bodies(model.protocol, kind.name), ir.Stop)}
         for timer in kind.timers:
             if timer.name not in stopped and _is_always_armed(model, kind, timer.name, effort):
                 timers.add((kind.name, timer.name))
@@ -187,14 +184,8 @@ def _find_observed(protocol: Protocol) -> set[tuple[str, str]]:
     # It decides whether a leader has a quorum, and which processes may fail.
     if (own := find_local_quorum(protocol)) is not None:
         roots.append(own.body)
-    variables: set[tuple[str, str]] = set()
-    while roots:
-        for part in walk_nodes(roots.pop()):
-            if isinstance(part, ir.Read):
-                variables.add((getattr(part.process.type, "kind", ""), part.variable))
-            if isinstance(part, ir.Apply):
-                roots.append(protocol.definition(part.definition).body)
-    return variables
+    nodes = walk_with_callees(protocol, tuple(roots))
+    return {(getattr(node.process.type, "kind", ""), node.variable) for node in nodes if isinstance(node, ir.Read)}
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------
@@ -353,5 +344,5 @@ def _read(expression: ir.Expression, state: _AbstractState, query: _Query) -> No
         raise _StaleReadError
     if isinstance(expression, ir.Apply):
         _read(query.protocol.definition(expression.definition).body, state, query)
-    for child in children(expression):
+    for child in iter_subexpressions(expression):
         _read(child, state, query)

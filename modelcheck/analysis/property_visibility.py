@@ -12,9 +12,9 @@ from itertools import islice
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import reads, walk_nodes
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import find_nodes, find_reads, walk_nodes
 
 Places = frozenset[tuple[str, str]]
 """Variables and timers as (process type, name). The name `up` stands for whether a process is up."""
@@ -63,10 +63,13 @@ def compute_read_set(protocol: Protocol, item: CheckedProperty) -> ReadSet:
 
 def _compute_sight(protocol: Protocol, about: str | None, parts: tuple[object, ...], named: frozenset[int]) -> ReadSet:
     # A definition that is inlined twice binds the same variable twice, possibly to different processes.
-    bound = [part.variable.identity for part in walk_nodes(parts) if isinstance(part, ir.Quantification)]
+    bound = [part.variable.identity for part in find_nodes(parts, ir.Quantification)]
     named = frozenset(identity for identity in named if bound.count(identity) == 1)
     return ReadSet(
-        about, frozenset(reads(protocol, parts)), frozenset(_iter_reads_of_others(protocol, parts, named)), len(named)
+        about,
+        frozenset(find_reads(protocol, parts)),
+        frozenset(_iter_reads_of_others(protocol, parts, named)),
+        len(named),
     )
 
 
@@ -94,9 +97,11 @@ def _iter_reads_of_others(
 
     for part in walk_nodes(parts):
         if isinstance(part, ir.Read | ir.IsArmed | ir.IsUp) and not is_own(part.process):
-            yield from reads(protocol, (part,))
+            yield from find_reads(protocol, (part,))
         elif isinstance(part, ir.Apply):
             body = (protocol.definition(part.definition).body,)
             yield from (
-                _iter_reads_of_others(protocol, body, frozenset()) if is_own(part.process) else reads(protocol, body)
+                _iter_reads_of_others(protocol, body, frozenset())
+                if is_own(part.process)
+                else find_reads(protocol, body)
             )

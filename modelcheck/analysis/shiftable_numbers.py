@@ -27,11 +27,10 @@ from oneleader.modelcheck.analysis.dead_variables import list_restart_kinds
 from oneleader.modelcheck.analysis.partial_eval import UnknownAbove
 from oneleader.modelcheck.semantics.model import Model, Packet, State
 from oneleader.spec import protocol as ir
-from oneleader.spec.definitions import children
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import iter_subexpressions, walk_nodes
 from oneleader.spec.types import NatType, Type, Value, is_number
 
 MAX_EPOCHS = 4
@@ -259,7 +258,7 @@ def _read(expression: ir.Expression, kind: str, flows: _FlowGraph) -> Place | No
             _read(expression.body, kind, flows)
             return None
         case _:
-            for child in children(expression):
+            for child in iter_subexpressions(expression):
                 flows.fix(_read(child, kind, flows))
             return None
 

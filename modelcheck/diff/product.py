@@ -16,11 +16,10 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, StatePair
 from oneleader.modelcheck.semantics.model import Model, ProcessState, State
 from oneleader.spec import protocol as ir
-from oneleader.spec.clocks import transform_tree
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import transform_tree, walk_nodes
 
 
 @immutable

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
-from oneleader.modelcheck.liveness.model_preparation import walk_property
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.spec.protocol import Read
+from oneleader.spec.traversal import walk_with_callees
 
 
 def find_always_down(model: Model, states: Iterable[State]) -> frozenset[Name]:
@@ -32,7 +32,7 @@ def drop_links_to(state: State, down: Collection[Name]) -> State:
 def reads_counters(model: Model, epochs: Sequence[Epoch]) -> bool:
     """Return whether any property reads a normalized counter."""
     shifted = {name for epoch in epochs for _, name in epoch.variables}
-    parts = (part for claim in model.protocol.properties for part in walk_property(model.protocol, claim))
+    parts = (part for claim in model.protocol.properties for part in walk_with_callees(model.protocol, claim))
     return any(isinstance(part, Read) and part.variable in shifted for part in parts)
 
 

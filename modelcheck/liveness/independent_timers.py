@@ -6,20 +6,18 @@ messages change nothing else, they leave no step in the graph that would show th
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from oneleader.modelcheck.native.labels import Action, ActionKind
-from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import Call, OnStart, OnTimeout, Protocol, Reset, Statement
+from oneleader.spec.protocol import OnStart, OnTimeout, Protocol, Reset
+from oneleader.spec.traversal import walk_with_callees
 
 
 def find_independent_timers(protocol: Protocol) -> frozenset[tuple[str, str]]:
     """Return the independent timers, as pairs of process type and timer name."""
     shared = {
-        (handler.kind, timer)
+        (handler.kind, node.timer)
         for handler in protocol.handlers
-        for timer in _list_reset_timers(protocol, handler.body)
-        if handler.event not in (OnStart(), OnTimeout(timer))
+        for node in walk_with_callees(protocol, handler.body)
+        if isinstance(node, Reset) and handler.event not in (OnStart(), OnTimeout(node.timer))
     }
     return frozenset((kind.name, timer.name) for kind in protocol.kinds for timer in kind.timers) - shared
 
@@ -31,11 +29,3 @@ def is_timeout_of(timers: frozenset[tuple[str, str]], action: Action) -> bool:
         and action.process is not None
         and (action.process.kind, action.name) in timers
     )
-
-
-def _list_reset_timers(protocol: Protocol, body: tuple[Statement, ...]) -> Iterator[str]:
-    for part in walk_nodes(body):
-        if isinstance(part, Reset):
-            yield part.timer
-        elif isinstance(part, Call):
-            yield from _list_reset_timers(protocol, protocol.procedure(part.procedure).body)

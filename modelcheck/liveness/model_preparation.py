@@ -8,7 +8,7 @@ about what the remaining processes can do.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
@@ -16,8 +16,8 @@ from oneleader.modelcheck.analysis.reductions import ALWAYS_ARMED, DEAD_MESSAGES
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.instance import Caps
-from oneleader.spec.lint import walk_nodes
-from oneleader.spec.protocol import Apply, Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
+from oneleader.spec.protocol import Bound, Fault, FaultKind, LeaderQuantification, Property, Protocol
+from oneleader.spec.traversal import walk_with_callees
 
 EXTRA_LINK_CAPACITY = 1
 """The amount by which link bounds are raised for a `leads_to` after faults stop."""
@@ -72,19 +72,7 @@ def prepare_election_model(model: Model, raised_by: int) -> Model:
 
 
 def reads_leader_history(protocol: Protocol, claim: Property) -> bool:
-    return any(isinstance(part, LeaderQuantification) for part in walk_property(protocol, claim))
-
-
-def walk_property(protocol: Protocol, claim: Property) -> Iterator[object]:
-    """Yield every syntax node of a property and of the definitions that it uses."""
-    waiting: list[object] = [claim]
-    seen: set[str] = set()
-    while waiting:
-        for part in walk_nodes(waiting.pop()):
-            yield part
-            if isinstance(part, Apply) and part.definition not in seen:
-                seen.add(part.definition)
-                waiting.append(protocol.definition(part.definition).body)
+    return any(isinstance(part, LeaderQuantification) for part in walk_with_callees(protocol, claim))
 
 
 def raise_caps(model: Model, amount: int, protocol: Protocol | None = None) -> Caps:

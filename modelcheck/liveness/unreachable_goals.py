@@ -20,11 +20,11 @@ from oneleader.modelcheck.analysis.local_reachability import AbstractState, may_
 from oneleader.modelcheck.analysis.partial_eval import UNKNOWN
 from oneleader.modelcheck.analysis.possible_effects import AnalysisLimitError
 from oneleader.modelcheck.liveness.live_messages import LiveMessages
-from oneleader.modelcheck.liveness.model_preparation import walk_property
 from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import process_state
 from oneleader.spec import protocol as ir
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import Value
 
 MAX_COMBINATIONS = 4_000
@@ -38,7 +38,7 @@ class UnreachabilityAnalysis:
         self.model = model
         self.claim = claim
         self.live = LiveMessages(model)
-        parts = list(walk_property(model.protocol, claim))
+        parts = list(walk_with_callees(model.protocol, claim))
         self.read = frozenset(part.variable for part in parts if isinstance(part, ir.Read))
         self.reads_timers = any(isinstance(part, ir.IsArmed) for part in parts)
         self.reads_up = any(isinstance(part, ir.IsUp) for part in parts)

@@ -15,8 +15,8 @@ from typing import assert_never
 
 from oneleader.spec import syntax
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.source import Span
+from oneleader.spec.traversal import walk_nodes
 
 
 class MutationOperator(Enum):

@@ -15,9 +15,10 @@ from oneleader.modelcheck.native.rows import block_masks, emit_mask_loop, emit_s
 from oneleader.modelcheck.native.state_layout import Block
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
-from oneleader.spec.lint import reads, reads_of_step, walk_nodes
+from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import is_own_quorum
 from oneleader.spec.protocol import MessageQuantification, ProcessKind
+from oneleader.spec.traversal import find_nodes, find_reads
 from oneleader.spec.types import SetType, Type
 
 _DROP_IF_LEAVING = "    if (model_leaving)\n        drop_what_goes_nowhere(rows);\n"
@@ -92,9 +93,7 @@ def read_masks(e: EmitContext, kind: str, name: str) -> dict[int, int]:
 
 def find_observed_messages(e: EmitContext) -> set[str]:
     """Return the names of the in-flight messages that any property quantifies over."""
-    quantifiers = (
-        part for item in e.properties for part in walk_nodes(item.declared) if isinstance(part, MessageQuantification)
-    )
+    quantifiers = (part for item in e.properties for part in find_nodes(item.declared, MessageQuantification))
     return {name for part in quantifiers for name in (part.message, *(part.later or ())[:1])}
 
 
@@ -117,7 +116,7 @@ def _visible_masks(e: EmitContext, index: int) -> dict[int, int]:
     roots: list[object] = [item.declared for item in e.properties if not item.in_step]
     if None in roots:
         roots += [protocol.leader, *(d for d in protocol.definitions if d.name.partition(":")[0] == "quorum")]
-    parts = [read_masks(e, *read) for read in reads(protocol, tuple(roots)) if read[0] == kind]
+    parts = [read_masks(e, *read) for read in find_reads(protocol, tuple(roots)) if read[0] == kind]
     always = {"led", "up"}
     for message in (protocol.message(name) for name in find_observed_messages(e)):
         if message.sender == kind:

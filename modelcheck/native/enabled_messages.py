@@ -18,7 +18,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.conditions import MIRRORED
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
+from oneleader.spec.traversal import list_free_locals
 
 ALL = "~UINT64_C(0)"
 
@@ -152,11 +152,7 @@ def _mask(part: ir.Expression, scope: _HandlerScope) -> _Mask | None:
 
 
 def _free_locals(part: ir.Expression) -> set[int]:
-    """Return the identities of the free local variables of an expression."""
-    bound = {
-        inner.variable.identity for inner in walk_nodes(part) if isinstance(inner, ir.Quantification | ir.Comprehension)
-    }
-    return {local.identity for local in walk_nodes(part) if isinstance(local, ir.Local)} - bound
+    return {local.identity for local in list_free_locals(part)}
 
 
 def _is_message_independent(part: ir.Expression, scope: _HandlerScope) -> bool:

@@ -18,7 +18,7 @@ from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, lo
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -334,13 +334,8 @@ def is_same_event(one: ir.Event, other: ir.Event) -> bool:
 
 def iter_assigned_variables(body: tuple[ir.Statement, ...], emitter: Emitter) -> Iterator[str]:
     """Yield the variables that `body` assigns, including those in the procedures that it calls."""
-    for statement in walk_nodes(body):
-        if isinstance(statement, ir.Assign):
-            yield statement.variable
-        elif isinstance(statement, ir.Call):
-            yield from iter_assigned_variables(
-                emitter.layout.model.protocol.procedure(statement.procedure).body, emitter
-            )
+    nodes = walk_with_callees(emitter.layout.model.protocol, body)
+    return (node.variable for node in nodes if isinstance(node, ir.Assign))
 
 
 def emit_event_function(function: EventFunction, emitter: Emitter) -> str:

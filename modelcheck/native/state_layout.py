@@ -17,8 +17,8 @@ from typing import assert_never
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Broadcast, Message, Send
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import (
     BoolType,
     EnumType,

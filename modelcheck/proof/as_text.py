@@ -24,9 +24,9 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
+from oneleader.spec.traversal import walk_nodes
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""

@@ -7,8 +7,8 @@ from dataclasses import replace
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import MessageQuantification, Network, Protocol
+from oneleader.spec.traversal import walk_nodes
 
 WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The network whose behaviours include those of every other."""

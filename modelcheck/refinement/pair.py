@@ -15,10 +15,10 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.identity import type_form
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
+from oneleader.spec.traversal import walk_nodes
 
 
 class RefinementMappingError(Exception):

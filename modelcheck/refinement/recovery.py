@@ -21,10 +21,10 @@ from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
 from oneleader.modelcheck.refinement.verdict import Recovery
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import IN_EVERY_STATE, Apply, IsArmed, IsUp, Protocol, Read, Self
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.typecheck import check
 
 TEMPLATE = "production_members"

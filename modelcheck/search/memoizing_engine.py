@@ -13,8 +13,8 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, Successor, packet_order
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, iter_deliveries
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import MessageQuantification
+from oneleader.spec.traversal import walk_nodes
 
 RESTARTS = (StepKind.RESTART, StepKind.DISK_LOSS)
 

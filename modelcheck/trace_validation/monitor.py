@@ -34,8 +34,8 @@ from oneleader.modelcheck.trace_validation.missing_steps import make_up, needs_u
 from oneleader.modelcheck.trace_validation.mixed_versions import Side
 from oneleader.modelcheck.trace_validation.trace_file import Address, History, Run, Traces, line_from, parse_packet
 from oneleader.spec import protocol as ir
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_nodes
 
 MAX_CACHED_STEPS = 1_000_000
 """The caches are reused for the next run only while they hold fewer steps than this."""

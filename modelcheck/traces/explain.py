@@ -36,10 +36,10 @@ from oneleader.modelcheck.traces.trace import Violation
 from oneleader.spec import protocol as ir
 from oneleader.spec.clocks import restore_time_syntax
 from oneleader.spec.conditions import conjuncts
-from oneleader.spec.definitions import children
 from oneleader.spec.immutable import immutable
 from oneleader.spec.show import merge_quantifiers, show, show_over, show_value
 from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import iter_subexpressions
 from oneleader.spec.types import BoolType
 
 MAX_WITNESSES = 3
@@ -436,7 +436,7 @@ def _read(expression: ir.Expression, scope: Scope) -> Iterator[_Read]:
             if not isinstance(expression.type, BoolType):
                 yield _Read(show(expression), expression, scope)
         case _:
-            for part in children(expression):
+            for part in iter_subexpressions(expression):
                 yield from _read(part, scope)
 
 

@@ -10,9 +10,9 @@ from oneleader.modelcheck.translation_validation.source import Source, fields_of
 from oneleader.spec import types
 from oneleader.spec.identity import spec_names
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import list_bodies, walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import FaultKind, GivenConstraint, OnInput, ProcessKind, Protocol, Read, Reset, Variable
+from oneleader.spec.traversal import find_nodes, list_bodies
 
 
 @immutable
@@ -213,9 +213,7 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         wanted["confirmation"] = f"Confirmation({confirmed.message!r}, {confirmed.timer!r}, {own}is_quorum)"
     if leader is not None and leader.kind == kind.name and leader.until is not None:
         wanted["until"] = repr(leader.until)
-        resets = (
-            part for body in list_bodies(protocol, kind.name) for part in walk_nodes(body) if isinstance(part, Reset)
-        )
+        resets = (part for body in list_bodies(protocol, kind.name) for part in find_nodes(body, Reset))
         if counted := {reset.since for reset in resets if reset.timer == leader.until and reset.since is not None}:
             wanted["counts_from"] = repr(tuple(sorted(counted)))
     if protocol.timed:

@@ -8,16 +8,15 @@ from typing import Any
 
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.spec import syntax, unparse
-from oneleader.spec.clocks import transform_tree
 from oneleader.spec.format import format_declaration
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.parser import parse
 from oneleader.spec.pretty import lay_out
 from oneleader.spec.process_inference import infer_process_types
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.syntax import Word
+from oneleader.spec.traversal import transform_tree, walk_nodes
 from oneleader.spec.upgrade import IncompatibleSpecsError
 
 Item = syntax.Item

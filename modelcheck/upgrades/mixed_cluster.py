@@ -26,7 +26,6 @@ from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.format import format_declaration, format_source
 from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.overrides import check_from
 from oneleader.spec.own_quorum import find_local_quorum
@@ -34,6 +33,7 @@ from oneleader.spec.parser import parse
 from oneleader.spec.protocol import Check, Fault, FaultKind, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Source
 from oneleader.spec.syntax import Word
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.typecheck import check
 from oneleader.spec.upgrade import (
     IncompatibleSpecsError,

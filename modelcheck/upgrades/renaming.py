@@ -7,10 +7,10 @@ from dataclasses import field, replace
 from typing import Any, TypeVar
 
 from oneleader.spec import syntax
-from oneleader.spec.fields import field_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
 from oneleader.spec.syntax import Word
+from oneleader.spec.traversal import field_names
 
 Part = TypeVar("Part")
 Names = Mapping[str, str]

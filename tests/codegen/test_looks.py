@@ -15,8 +15,8 @@ from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.explore import explore_reachable
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.renaming import count_orbits
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import PropertyKind
+from oneleader.spec.traversal import walk_nodes
 from tests.exported import model_of
 from tests.modelcheck.native import models
 from tests.modelcheck.native.history_variables_support import KINDS, LOOKS, NETWORKS

@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
 from oneleader.modelcheck.liveness.bounded_response_model import build_bounded_response_model
-from oneleader.modelcheck.liveness.model_preparation import walk_property
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.reference_bounded_response import compute_worst_case_delay
 from oneleader.modelcheck.liveness.replay import confirm_violation
@@ -20,6 +19,7 @@ from oneleader.modelcheck.liveness.survivors import list_crash_groups
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind
+from oneleader.spec.traversal import walk_with_callees
 from tests.compiler import needs_compiler
 from tests.properties.protocols import Explored, timed_models
 from tests.support.profiles import examples
@@ -55,7 +55,7 @@ def test_native_bounded_response_matches_reference(found: Explored, data: st.Dat
         for claim in written.properties
         if claim.kind in kinds
         and not any(
-            isinstance(part, MessageQuantification | LeaderQuantification) for part in walk_property(written, claim)
+            isinstance(part, MessageQuantification | LeaderQuantification) for part in walk_with_callees(written, claim)
         )
     ]
     assume(goals)

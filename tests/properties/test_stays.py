@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.bounded_response_model import build_bounded_response_model
-from oneleader.modelcheck.liveness.model_preparation import prepare_model, reads_leader_history, walk_property
+from oneleader.modelcheck.liveness.model_preparation import prepare_model, reads_leader_history
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.liveness.reference_stays import check_stays_with_quorum, check_stays_without_quorum
 from oneleader.modelcheck.liveness.replay import confirm_violation
@@ -22,6 +22,7 @@ from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_pr
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import LeaderQuantification, MessageQuantification, PropertyKind
+from oneleader.spec.traversal import walk_with_callees
 from tests.compiler import needs_compiler
 from tests.properties.protocols import Explored, models, timed_models
 from tests.support.profiles import examples
@@ -94,7 +95,7 @@ def test_native_stabilization_check_matches_reference(found: Explored, data: st.
         for claim in written.properties
         if claim.kind in (PropertyKind.SAFETY, PropertyKind.REACHABLE, PropertyKind.INVARIANT)
         and not any(
-            isinstance(part, MessageQuantification | LeaderQuantification) for part in walk_property(written, claim)
+            isinstance(part, MessageQuantification | LeaderQuantification) for part in walk_with_callees(written, claim)
         )
     ]
     assume(goals)

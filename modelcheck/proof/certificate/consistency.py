@@ -20,7 +20,6 @@ from oneleader.modelcheck.render.report import time_to_json
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.fields import with_parts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.parser import parse
@@ -28,6 +27,7 @@ from oneleader.spec.protocol import Local, PropertyKind, Protocol
 from oneleader.spec.show import show
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
+from oneleader.spec.traversal import map_children
 from oneleader.spec.typecheck import check
 
 REQUIRED_FILES = ("spec.elect", "proof.elect", "report.md")
@@ -231,7 +231,7 @@ def _renumber_locals(declaration: object) -> object:
     def renumber(part: object) -> object:
         if isinstance(part, Local):
             return replace(part, identity=numbers.setdefault(part.identity, len(numbers)))
-        return with_parts(part, renumber)
+        return map_children(part, renumber)
 
     return renumber(declaration)
 

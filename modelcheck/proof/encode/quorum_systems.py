@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, 
 from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import BOOL, SetType
 
 SAMPLE_SIZES = (1, 2, 3, 4, 5)

@@ -19,9 +19,9 @@ from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, quor
 from oneleader.modelcheck.proof.encode.values import from_columns
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.show import show
+from oneleader.spec.traversal import walk_with_callees
 from oneleader.spec.types import ProcessType
 
 # Obligations ---------------------------------------------------------------------------------------------------------
@@ -127,7 +127,5 @@ def encode_set_predicate(setting: Setting, definition: ir.Definition, inside: tu
 
 def _collect_kinds(setting: Setting, definition: ir.Definition) -> frozenset[str]:
     """Return the process types that a definition mentions, directly or through other definitions."""
-    parts = tuple(walk_nodes(definition.body))
-    used = (setting.protocol.definition(part.definition) for part in parts if isinstance(part, ir.Apply))
-    inside = (_collect_kinds(setting, callee) for callee in used)
-    return frozenset(part.kind for part in parts if isinstance(part, ProcessType)).union(*inside)
+    nodes = walk_with_callees(setting.protocol, definition.body)
+    return frozenset(node.kind for node in nodes if isinstance(node, ProcessType))

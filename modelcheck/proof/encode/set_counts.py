@@ -11,10 +11,9 @@ from typing import Any
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec import protocol as ir
-from oneleader.spec.fields import with_parts
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.show import show
+from oneleader.spec.traversal import inline_definitions, map_children, walk_nodes
 from oneleader.spec.types import is_number
 
 
@@ -119,16 +118,9 @@ class CountTranslator:
 # Inlining ------------------------------------------------------------------------------------------------------------
 
 
-def inline_calls(protocol: Protocol, part: Any) -> Any:
+def inline_calls(protocol: Protocol, expression: ir.Expression) -> ir.Expression:
     """Replace the calls of global definitions in an expression with their bodies."""
-    if isinstance(part, ir.Apply) and part.process is None:
-        used = protocol.definition(part.definition)
-        given = {
-            parameter.identity: inline_calls(protocol, value)
-            for parameter, value in zip(used.parameters, part.arguments, strict=True)
-        }
-        return _substitute_locals(inline_calls(protocol, used.body), given)
-    return with_parts(part, lambda node: inline_calls(protocol, node))
+    return inline_definitions(expression, protocol, {local.name for local in protocol.definitions if local.kind})
 
 
 def _rename_apart(part: Any) -> Any:
@@ -148,12 +140,6 @@ def _rename_apart(part: Any) -> Any:
     def rename(inner: Any) -> Any:
         if isinstance(inner, ir.Local):
             return replace(inner, name=names[inner.identity])
-        return with_parts(inner, rename)
+        return map_children(inner, rename)
 
     return rename(part)
-
-
-def _substitute_locals(part: Any, given: dict[int, ir.Expression]) -> Any:
-    if isinstance(part, ir.Local):
-        return given.get(part.identity, part)
-    return with_parts(part, lambda node: _substitute_locals(node, given))

@@ -19,9 +19,9 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.instance import Caps
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Fault, GivenConstraint, Let, Message, Network, ProcessKind, Protocol
 from oneleader.spec.source import NOWHERE, Span
+from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -218,7 +218,7 @@ class Setting:
 
         They are not stored, so no range check applies, and their values may lie outside their types.
         """
-        named = (node.local for node in walk_nodes(self.protocol) if isinstance(node, Let))
+        named = (node.local for node in find_nodes(self.protocol, Let))
         given = (parameter for definition in self.protocol.definitions for parameter in definition.parameters)
         return frozenset(local.identity for local in (*named, *given))
 
@@ -425,7 +425,7 @@ def resize_setting(setting: Setting, kind: str, size: int) -> Setting:
 
 @lru_cache(maxsize=8)  # A proof makes dozens of settings for the same protocol.
 def _list_enum_types(protocol: Protocol) -> tuple[EnumType, ...]:
-    return tuple(sorted({part for part in walk_nodes(protocol) if isinstance(part, EnumType)}, key=enum_sort))
+    return tuple(sorted(set(find_nodes(protocol, EnumType)), key=enum_sort))
 
 
 def base_view(setting: Setting) -> View:

@@ -6,19 +6,17 @@ An atom is a predicate over a few process variables and at most two number varia
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import field
 from functools import cached_property, reduce
-from typing import Any
 
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope
 from oneleader.modelcheck.semantics.model import Model, Name, State
 from oneleader.modelcheck.semantics.reference import get_leader_token
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
-from oneleader.spec.fields import with_parts
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
+from oneleader.spec.traversal import substitute_locals, walk_nodes
 
 MAX_NARROW_RANGE = 4
 
@@ -154,25 +152,6 @@ def _collect_numbers(values: tuple[types.Value, ...]) -> set[int]:
 
 
 # Atoms ---------------------------------------------------------------------------------------------------------------
-
-
-def substitute_self(part: Any, process: ir.Expression) -> Any:
-    """Substitute `process` for `Self` in an expression."""
-    if isinstance(part, ir.Self):
-        return process
-    return with_parts(part, lambda child: substitute_self(child, process))
-
-
-def substitute_locals(part: Any, values: Mapping[ir.Local, ir.Expression]) -> Any:
-    """Substitute `values` for variables in an expression."""
-    if isinstance(part, ir.Local):
-        return values.get(part, part)
-    return with_parts(part, lambda child: substitute_locals(child, values))
-
-
-def substitute_part(part: Any, old: object, new: object) -> Any:
-    """Substitute `new` for every occurrence of `old` in an expression."""
-    return new if part == old else with_parts(part, lambda child: substitute_part(child, old, new))
 
 
 def equality(left: ir.Expression, right: ir.Expression) -> ir.Expression:

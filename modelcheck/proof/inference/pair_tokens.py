@@ -9,14 +9,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from oneleader.modelcheck.proof.inference.atom import substitute_self
 from oneleader.modelcheck.proof.inference.relational.fact import Form, list_fact_types
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.spec import protocol as ir
-from oneleader.spec.fields import with_parts
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.order import compare_pairs, decode_pair
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import contains_node, map_children, substitute_self
 
 
 def reduce_pair_token(protocol: Protocol) -> Protocol | None:
@@ -35,7 +33,7 @@ def _split_tokens(tree: Any, pairs: dict[ir.Expression, tuple[ir.Expression, ir.
         left, right = (pairs.get(side) or decode_pair(side) for side in (tree.left, tree.right))
         if left and right:
             return compare_pairs(tree.comparison, left, right)
-    return with_parts(tree, lambda part: _split_tokens(part, pairs))
+    return map_children(tree, lambda part: _split_tokens(part, pairs))
 
 
 def make_token_bound(original: Protocol, reduced: Protocol) -> Lemma:
@@ -52,4 +50,4 @@ def make_token_bound(original: Protocol, reduced: Protocol) -> Lemma:
 
 
 def mentions_past_leaders(expression: ir.Expression) -> bool:
-    return any(isinstance(part, ir.LeaderQuantification) for part in walk_nodes(expression))
+    return contains_node(expression, ir.LeaderQuantification)

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.encode.logic import POSITION, Term
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL
 from oneleader.modelcheck.proof.encode.setting import View
 from oneleader.modelcheck.proof.encode.values import Symbolic, as_members, from_columns
-from oneleader.modelcheck.proof.inference.atom import equality, get_process_kind, substitute_self
+from oneleader.modelcheck.proof.inference.atom import equality, get_process_kind
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     Fact,
@@ -28,7 +28,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
+from oneleader.spec.traversal import find_nodes, substitute_self, walk_nodes
 from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
 
 Bindings = Mapping[int, Symbolic]
@@ -176,9 +176,7 @@ class State:
             case ir.LeaderQuantification(_, process, token, body):
                 parts, bound = (body,), (process, token)
             case _:
-                return tuple(
-                    dict.fromkeys(item.identity for item in walk_nodes(expression) if isinstance(item, ir.Local))
-                )
+                return tuple(dict.fromkeys(item.identity for item in find_nodes(expression, ir.Local)))
         free = dict.fromkeys(item for part in parts for item in self._shape_of(part)[1])
         return tuple(item for item in free if all(item != local.identity for local in bound))
 

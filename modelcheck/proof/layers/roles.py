@@ -9,9 +9,9 @@ from collections.abc import Iterator
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType
 
 

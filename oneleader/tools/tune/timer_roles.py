@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_nodes
 
 
 class TimerRolesError(Exception):

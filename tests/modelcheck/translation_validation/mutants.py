@@ -19,8 +19,8 @@ from itertools import pairwise
 
 from oneleader.codegen.python.module import map_python_names
 from oneleader.modelcheck.translation_validation.validate import SIZES
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import EnumType
 from tests.codegen.python.emitted import found_in, protocol_at, protocol_of, texts_of
 from tests.paths import ROOT

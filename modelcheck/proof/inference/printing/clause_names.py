@@ -11,8 +11,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Apply, Expression, IsArmed, LeaderQuantification, Local, Read
+from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import ProcessType
 
 MAX_NAME_LENGTH = 60
@@ -61,7 +61,7 @@ def _summarize_candidate(clause: Candidate) -> tuple[list[str], list[str], str]:
         if not held:
             names += [
                 *_iter_names(atom.expression),
-                *(p.definition for p in walk_nodes(atom.expression) if isinstance(p, Apply)),
+                *(p.definition for p in find_nodes(atom.expression, Apply)),
             ]
         elif is_asserted:
             names += ["past leaders" if atom.carried is None else f"{name} messages" for name in held]

@@ -13,14 +13,13 @@ from oneleader.modelcheck.proof.inference.atom import (
     disjoin_expressions,
     equality,
     get_process_kind,
-    substitute_locals,
 )
 from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause, arrange_clause, negate_condition
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec import protocol as ir
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import list_bound_locals, substitute_locals, walk_nodes
 from oneleader.spec.types import BOOL, NAT, OptionType, ProcessType, SetType, is_number
 
 
@@ -167,17 +166,11 @@ class ClauseWriter:
         """Return the expression with fresh names for the variables that it binds."""
         names: dict[ir.Local, ir.Expression] = dict(self.known)
         for part in walk_nodes(expression):
-            bound: list[ir.Local] = []
-            match part:
-                case ir.MessageQuantification():
-                    for message, parameters in filter(None, ((part.message, part.parameters), part.later)):
-                        if self.protocol.message(message).parts and not names.keys() >= set(parameters):
-                            names |= zip(parameters, self.parameters(message), strict=True)
-                    bound = [*part.parameters, part.sender, part.receiver, *(part.later[1] if part.later else ())]
-                case ir.LeaderQuantification():
-                    bound = [part.process, part.token]
-                case ir.Quantification() | ir.Comprehension():
-                    bound = [part.variable]
+            if isinstance(part, ir.MessageQuantification):
+                for message, parameters in filter(None, ((part.message, part.parameters), part.later)):
+                    if self.protocol.message(message).parts and not names.keys() >= set(parameters):
+                        names |= zip(parameters, self.parameters(message), strict=True)
+            bound = list_bound_locals(part)
             names |= {local: self.local(_suggest_name(local), local.type) for local in bound if local not in names}
         result = substitute_locals(expression, names)
         assert isinstance(result, ir.Expression)

@@ -6,11 +6,10 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import assert_never
 
-from oneleader.modelcheck.proof.inference.atom import substitute_locals
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import contains_node, list_free_locals, substitute_locals, walk_nodes
 from oneleader.spec.types import ProcessType, SetType
 
 
@@ -94,13 +93,6 @@ def iter_atoms(condition: ir.Expression) -> Iterator[ir.Expression]:
         yield condition
 
 
-def find_free_locals(expression: ir.Expression) -> set[ir.Local]:
-    """Return the free variables of an expression in a handler."""
-    parts = list(walk_nodes(expression))
-    bound = {part.variable for part in parts if isinstance(part, ir.Comprehension | ir.Quantification)}
-    return {part for part in parts if isinstance(part, ir.Local)} - bound
-
-
 def list_tested_atoms(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return the atoms that the handlers and the leader condition of a process type test."""
     tests = [test for effect in list_effects(protocol) if effect.handler.kind == kind for test in effect.tests]
@@ -120,7 +112,7 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
     tested = [
         atom
         for atom in list_tested_atoms(protocol, kind)
-        if _is_about_sets(atom) and not find_free_locals(atom) and process in walk_nodes(atom)
+        if _is_about_sets(atom) and not list_free_locals(atom) and process in walk_nodes(atom)
     ]
     conditions = [
         *tested,
@@ -133,4 +125,4 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
 def _is_about_sets(atom: ir.Expression) -> bool:
     if isinstance(atom, ir.Compare) and isinstance(atom.left.type, SetType):
         return True
-    return any(isinstance(part, ir.Apply | ir.Member | ir.Subset | ir.Size) for part in walk_nodes(atom))
+    return contains_node(atom, ir.Apply | ir.Member | ir.Subset | ir.Size)

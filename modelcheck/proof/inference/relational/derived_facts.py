@@ -14,8 +14,8 @@ from math import prod
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
 from oneleader.modelcheck.proof.inference.relational.fact import WIDE, Fact, Form, comparison_sort, list_fact_types
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Local, OnMessage, Protocol, Send
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10

@@ -5,19 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import product
 
-from oneleader.modelcheck.proof.inference.atom import (
-    conjoin_expressions,
-    equality,
-    get_process_kind,
-    substitute_locals,
-    substitute_part,
-    substitute_self,
-)
-from oneleader.modelcheck.proof.inference.relational.data_flow import (
-    find_free_locals,
-    iter_conjuncts,
-    list_effects,
-)
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality, get_process_kind
+from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
@@ -32,8 +21,8 @@ from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_part, substitute_self, walk_nodes
 from oneleader.spec.types import BOOL
 
 VOTER_IDENTITY = -2700
@@ -148,7 +137,7 @@ def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
             )
             for asserted in iter_conjuncts(effect.statement.condition):
-                if find_free_locals(asserted) <= fields.keys():
+                if set(list_free_locals(asserted)) <= fields.keys():
                     condition = substitute_self(substitute_locals(asserted, fields), fact.bound[1])
                     role = f"every {fact.of} satisfies its receiver's assertion"
                     yield Lemma(fact.quantified(ir.Quantifier.FORALL, condition), f"{fact.of} is valid", role)

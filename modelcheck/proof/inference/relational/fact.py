@@ -15,21 +15,14 @@ from typing import assert_never
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.proof.inference.atom import (
-    Sample,
-    conjoin_expressions,
-    equality,
-    get_process_kind,
-    is_narrow,
-    substitute_self,
-)
+from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, get_process_kind, is_narrow
 from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.order import process_in
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import substitute_self, walk_nodes
 from oneleader.spec.types import (
     NAT,
     BoolType,

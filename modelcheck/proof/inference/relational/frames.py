@@ -14,7 +14,7 @@ from itertools import combinations, combinations_with_replacement, count, produc
 import numpy as np
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, substitute_locals
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
@@ -35,6 +35,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import substitute_locals
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4

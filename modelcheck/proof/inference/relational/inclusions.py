@@ -31,8 +31,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Entry, Expression, Protocol, Quantifier, Read, Send
+from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import BoolType, EnumType, OptionType, is_number
 
 Ties = tuple[tuple[int, int], ...]

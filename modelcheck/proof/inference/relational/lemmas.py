@@ -17,8 +17,6 @@ from oneleader.modelcheck.proof.inference.atom import (
     equality,
     get_process_kind,
     is_narrow,
-    substitute_locals,
-    substitute_self,
 )
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
@@ -33,8 +31,15 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 )
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import (
+    contains_node,
+    find_nodes,
+    list_free_locals,
+    substitute_locals,
+    substitute_self,
+    walk_nodes,
+)
 from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, OptionType, ProcessType, SetType, is_number
 
 ZERO = ir.Constant(0, NAT)
@@ -143,17 +148,13 @@ def _find_computed_ballots(protocol: Protocol) -> list[tuple[str, tuple[ir.Expre
         given = handler.event.parameters if isinstance(handler.event, ir.OnInput) else ()
         ranges = {item: item.type for item in given if isinstance(item.type, IntType) and is_narrow(item.type)}
         named: dict[ir.Local, ir.Expression] = {}
-        for let in (item for item in walk_nodes(handler.body) if isinstance(item, ir.Let)):
+        for let in find_nodes(handler.body, ir.Let):
             named[let.local] = substitute_locals(let.value, named)
-        for value in (
-            substitute_locals(item.value, named) for item in walk_nodes(handler.body) if isinstance(item, ir.Assign)
-        ):
-            parts = list(walk_nodes(value))
-            bound = {item.variable for item in parts if isinstance(item, ir.Comprehension | ir.Quantification)}
-            inputs = list(dict.fromkeys(item for item in parts if isinstance(item, ir.Local) and item not in bound))
+        for value in (substitute_locals(item.value, named) for item in find_nodes(handler.body, ir.Assign)):
+            inputs = list_free_locals(value)
             if not inputs or not ranges.keys() >= set(inputs):
                 continue
-            if comparison_sort(value.type) != WIDE or any(isinstance(item, ir.Read) for item in parts):
+            if comparison_sort(value.type) != WIDE or contains_node(value, ir.Read):
                 continue
             ways = product(*(range(ranges[item].low, ranges[item].high + 1) for item in inputs))
             filled = (
@@ -425,7 +426,7 @@ def _make_quorum_condition(count: _QuorumSet, member: ir.Local, condition: ir.Ex
 
 
 def _counts_itself(protocol: Protocol, count: _QuorumSet) -> bool:
-    assigned = (node for node in walk_nodes((protocol.handlers, protocol.procedures)) if isinstance(node, ir.Assign))
+    assigned = find_nodes((protocol.handlers, protocol.procedures), ir.Assign)
     given = (part for node in assigned if node.variable == count.variable for part in walk_nodes(node.value))
     return any(isinstance(part, ir.SetOf) and ir.Self(count.of.of) in part.elements for part in given)
 

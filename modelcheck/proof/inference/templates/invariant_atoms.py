@@ -20,7 +20,6 @@ from oneleader.modelcheck.proof.inference.atom import (
     equality,
     get_process_kind,
     is_narrow,
-    substitute_self,
 )
 from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     incoming_message_atoms,
@@ -32,8 +31,8 @@ from oneleader.spec import types
 from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.environment import find_state_losses
 from oneleader.spec.immutable import immutable
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import substitute_self, walk_nodes
 
 RING_MODULUS = 1 << 16
 """A modulus larger than any process count, for computing distances around a ring."""

@@ -17,7 +17,6 @@ from oneleader.modelcheck.proof.inference.atom import (
     is_narrow,
 )
 from oneleader.spec import types
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import (
     Constant,
     Local,
@@ -28,6 +27,7 @@ from oneleader.spec.protocol import (
     Quantifier,
     Send,
 )
+from oneleader.spec.traversal import find_nodes
 
 
 def find_self_sent_messages(protocol: Protocol) -> frozenset[str]:
@@ -38,10 +38,9 @@ def find_self_sent_messages(protocol: Protocol) -> frozenset[str]:
     sends = [
         (part, handler.event if isinstance(handler.event, OnMessage) else None)
         for handler in protocol.handlers
-        for part in walk_nodes(handler)
-        if isinstance(part, Send)
+        for part in find_nodes(handler, Send)
     ]
-    sends += [(part, None) for part in walk_nodes(protocol.procedures) if isinstance(part, Send)]
+    sends += [(part, None) for part in find_nodes(protocol.procedures, Send)]
     ends = {message.name: message.sender == message.receiver for message in protocol.messages}
     self_sent: frozenset[str] = frozenset()
     while True:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.modelcheck.proof.inference.atom import equality, substitute_part, substitute_self
+from oneleader.modelcheck.proof.inference.atom import equality
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import build_atoms
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import substitute_part, substitute_self
 from oneleader.spec.types import BOOL, NAT, ProcessType, SetType
 
 WHO, TOKEN, MEMBER = -20, -21, -22

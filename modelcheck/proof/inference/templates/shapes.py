@@ -23,8 +23,8 @@ from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     message_order_atoms,
     self_message_atoms,
 )
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Local, Neighbour, Protocol
+from oneleader.spec.traversal import contains_node
 from oneleader.spec.types import NAT, IntType, NatType, ProcessType
 
 
@@ -93,10 +93,8 @@ def build_shapes(protocol: Protocol, singletons: frozenset[str], effort: int) ->
     several = len(protocol.kinds) - len(singletons)
     single, two_each = list_processes(1), list_processes(2)
     pair, triple = list_processes(2 if several < 3 else 1), list_processes(3 if several < 2 else 2)
-    is_ring = any(isinstance(part, Neighbour) for part in walk_nodes((protocol.handlers, protocol.procedures)))
-    has_numbers = protocol.leader is not None or any(
-        isinstance(part, NatType | IntType) for part in walk_nodes((protocol.kinds, protocol.messages))
-    )
+    is_ring = contains_node((protocol.handlers, protocol.procedures), Neighbour)
+    has_numbers = protocol.leader is not None or contains_node((protocol.kinds, protocol.messages), NatType | IntType)
     first, second = Local(-1, "t", NAT), Local(-2, "u", NAT)
     one, two = ((first,), (first, second)) if has_numbers else ((), ())
     network = protocol.network

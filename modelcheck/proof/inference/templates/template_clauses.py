@@ -27,8 +27,8 @@ from oneleader.modelcheck.proof.inference.templates.quorum_lemmas import iter_qu
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate, Shape, build_shapes
 from oneleader.modelcheck.proof.parallel import map_distributed
 from oneleader.modelcheck.semantics.evaluate import evaluate
-from oneleader.spec.lint import walk_nodes
 from oneleader.spec.protocol import Compare, Constant, MessageQuantification, Protocol
+from oneleader.spec.traversal import contains_node, find_nodes, walk_nodes
 from oneleader.spec.types import IntType, is_number
 
 SAMPLES_BY_SIZE = {1: 60, 2: 100, 3: 400, 4: 250, 5: 120}
@@ -82,7 +82,7 @@ class TemplateClauses(ClauseSource):
         lemmas = [
             lemma
             for lemma in (iter_quorum_lemmas(protocol) if has_history else ())
-            if not tolerates_loss or not any(isinstance(p, MessageQuantification) for p in walk_nodes(lemma.expression))
+            if not tolerates_loss or not contains_node(lemma.expression, MessageQuantification)
         ]
 
         def sample_size(size: int) -> tuple[int, list[set[int]], list[bool]]:
@@ -205,7 +205,7 @@ def _list_numbers(protocol: Protocol, clocks: frozenset[str]) -> list[int]:
     code = protocol.handlers, protocol.procedures, protocol.definitions, protocol.properties
     constants = {item.value for item in walk_nodes(code) if isinstance(item, Constant) and is_number(item.type)}
     constants |= {item.initial for item in variables if is_number(item.type)}
-    ranges = [item for item in walk_nodes((variables, protocol.messages)) if isinstance(item, IntType)]
+    ranges = list(find_nodes((variables, protocol.messages), IntType))
     constants |= {bound for item in ranges for bound in (item.low, item.high)}
     others = (item for item in constants if isinstance(item, int) and item not in SMALL_NUMBERS[:-1])
     return sorted({*SMALL_NUMBERS, *(item + offset for item in others for offset in (-1, 0, 1))})
