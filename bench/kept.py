@@ -24,7 +24,8 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.checkpoint import CheckpointedSearch, compile_with_checkpoints
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.overrides import check_from
 from oneleader.spec.typecheck import load
 

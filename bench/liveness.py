@@ -23,7 +23,8 @@ from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.model_preparation import LEADS_TO_REDUCTIONS
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.render.report import describe_bounds
-from oneleader.modelcheck.search.checks import Options, build_model, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model, build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_fairness
 from oneleader.spec.protocol import Property, PropertyKind, Protocol

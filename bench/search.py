@@ -20,7 +20,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, compile_model, compile_tiered
 from oneleader.modelcheck.native.shard import add_sharding
 from oneleader.modelcheck.native.tiers import plan_tiers
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from oneleader.spec.overrides import check_from, parse_faults

@@ -181,7 +181,7 @@ MOVED_MODULES = {
     "modelcheck.resuming.checks": "modelcheck.search.resume",
     "modelcheck.resuming.pieces": "modelcheck.checkpoint.result_cache",
     "modelcheck.resuming.values": "modelcheck.checkpoint.serialization",
-    "modelcheck.search.alarm": "modelcheck.base.timeout",
+    "modelcheck.search.alarm": "modelcheck.base.signals",
     "modelcheck.search.beginnings": "modelcheck.semantics.initial_states",
     "modelcheck.search.blocked": "modelcheck.search.blocking_bounds",
     "modelcheck.search.causes": "modelcheck.search.minimal_faults",

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load

@@ -61,7 +61,7 @@ class Reductions:
 
 
 def compute_reductions(
-    model: Model, wanted: frozenset[str] = ALL, seconds: float = 0.0, *, covers: bool = True
+    model: Model, wanted: frozenset[str] = ALL, seconds: float = 0.0, *, covers: bool = True, deadline: float = math.inf
 ) -> Reductions:
     """Run the analyses for the requested reductions.
 
@@ -70,11 +70,12 @@ def compute_reductions(
         wanted: The names of the requested reductions.
         seconds: The time limit of the search, of which the analyses may use half, or 0 for no limit.
         covers: Whether coverage must be preserved. Liveness checks do not need it.
+        deadline: The value of `time.monotonic()` at which the analyses give up in any case.
 
     Returns:
         The reductions that apply. An analysis that gives up is noted in `left_out`.
     """
-    until = time.monotonic() + seconds / 2 if seconds else math.inf
+    until = min(time.monotonic() + seconds / 2, deadline) if seconds else deadline
     left_out: list[str] = []
 
     variables: tuple[DeadVariable, ...] = ()

@@ -14,7 +14,8 @@ from multiprocessing.process import BaseProcess
 from threading import Thread
 from typing import Any, Literal, TypeVar
 
-from oneleader.modelcheck.base.timeout import defer_interrupts, suspend_alarms
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.signals import defer_interrupts
 
 T = TypeVar("T")
 
@@ -25,8 +26,9 @@ MAX_SCHEDULED_CALLS = 4096
 class ProcessPool:
     """Runs functions in worker processes. If a worker dies, its results raise BrokenProcessPool."""
 
-    def __init__(self, executor: ProcessPoolExecutor) -> None:
+    def __init__(self, executor: ProcessPoolExecutor, run: RunContext) -> None:
         self._executor = executor
+        self._run = run
 
     def submit(self, function: Callable[..., T], *arguments: object) -> Future[T]:
         """Schedule one call."""
@@ -34,7 +36,7 @@ class ProcessPool:
             return self._executor.submit(function, *arguments)
 
     def map(self, function: Callable[..., T], *iterables: Iterable[Any]) -> Iterator[T]:
-        """Start the calls, and return an iterator over their results in order."""
+        """Start the calls, and return an iterator over their results in order, which raises like `run.wait`."""
         # `Executor.map` cancels its futures when it is abandoned, and Python 3.11 fails on those once a worker is
         # killed.
         unscheduled = (self.submit(function, *arguments) for arguments in zip(*iterables, strict=False))
@@ -43,7 +45,7 @@ class ProcessPool:
         def iterate_results() -> Iterator[T]:
             while scheduled:
                 scheduled.extend(islice(unscheduled, 1))
-                yield scheduled.popleft().result()
+                yield self._run.wait(scheduled.popleft())
 
         return iterate_results()
 
@@ -54,6 +56,7 @@ def process_pool(
     initializer: Callable[..., None] | None = None,
     arguments: tuple[object, ...] = (),
     *,
+    run: RunContext = DEFAULT_RUN,
     start_method: Literal["fork", "spawn"] = "fork",
     stop_signal: signal.Signals = signal.SIGKILL,
 ) -> Iterator[ProcessPool]:
@@ -65,21 +68,21 @@ def process_pool(
         count: The number of workers.
         initializer: Called with `arguments` in each worker when it starts.
         arguments: The arguments of `initializer`.
+        run: The run that owns the workers.
         start_method: With `fork`, workers see everything that this process has computed before its first call.
         stop_signal: The signal for calls that are still running at the end. Pass SIGINT for calls that must clean up;
             they have to install a handler for it.
     """
     executor = ProcessPoolExecutor(count, get_context(start_method), _start_worker, (initializer, arguments))
     try:
-        yield ProcessPool(executor)
+        yield ProcessPool(executor, run)
     finally:
-        with suspend_alarms():
-            for worker in _list_live_workers(executor):
-                assert worker.pid is not None
-                with suppress(ProcessLookupError):
-                    os.kill(worker.pid, stop_signal)
-            _close_result_writer(executor)
-            executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
+        for worker in _list_live_workers(executor):
+            assert worker.pid is not None
+            with suppress(ProcessLookupError):
+                os.kill(worker.pid, stop_signal)
+        _close_result_writer(executor)
+        executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
 
 
 def _list_live_workers(executor: ProcessPoolExecutor) -> list[BaseProcess]:
@@ -97,6 +100,7 @@ def _close_result_writer(executor: ProcessPoolExecutor) -> None:
 
 def _start_worker(initializer: Callable[..., None] | None, arguments: tuple[object, ...]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.
     Thread(target=_exit_with_parent, daemon=True).start()
     if initializer is not None:
         initializer(*arguments)

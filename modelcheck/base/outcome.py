@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import field
 from enum import Enum
 from typing import Any, Protocol
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.checkpoint.serialization import TRANSIENT
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
@@ -24,12 +27,24 @@ class Status(Enum):
     DISK = 7
     LOST = 8
 
+    @staticmethod
+    def from_error(error: BaseException) -> Status:
+        """Return the status of a search that one of the `STOP_ERRORS` has ended."""
+        return Status.TIME if isinstance(error, OutOfTimeError) else Status.CANCELLED
+
+    @staticmethod
+    def from_native(code: int, run: RunContext) -> Status:
+        """Return the status of a native call, which does not know whether a deadline or the user has cancelled it."""
+        is_timeout = Status(code) is Status.CANCELLED and run.is_expired and not run.is_cancelled
+        return Status.TIME if is_timeout else Status(code)
+
 
 @immutable
 class Limits:
     """The limits of a search. 0 or None means no limit.
 
     Once there are more than `max_states` states, the search starts no further level and ends with `Status.DEPTH`.
+    The search also ends when the `run` that it belongs to has to stop.
     """
 
     threads: int = 1
@@ -38,6 +53,7 @@ class Limits:
     max_depth: int | None = None
     stop_at_violation: bool = True
     max_states: int = 0
+    run: RunContext = field(default=DEFAULT_RUN, compare=False, repr=False, metadata=TRANSIENT)
 
 
 @immutable
@@ -135,7 +151,12 @@ Watch = Callable[[Progress], None]
 
 
 class RunningSearch(Protocol):
-    """The interface of a search in any engine. `remarks` are notes for the user, available after it has run."""
+    """The interface of a search in any engine. It has notes for the user after it has run."""
+
+    @property
+    def resume_remarks(self) -> tuple[str, ...]:
+        """The notes on whether the search started from a checkpoint. They precede the other `remarks`."""
+        ...
 
     @property
     def remarks(self) -> tuple[str, ...]: ...

@@ -3,7 +3,7 @@
 Each line holds an HMAC, the digest and the result as JSON. The HMAC's secret is not stored in the file, so a line
 that is truncated, modified or written by someone else is rejected and its work is redone.
 
-Any code can look up its own work units. The cache is inactive outside of `open_result_cache` and in other processes.
+A key must identify the kind of work and all of its inputs.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import Generic, TypeVar
 
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 
-Given = TypeVar("Given")
+ItemT = TypeVar("ItemT")
 ResultT = TypeVar("ResultT")
 
 CHECKPOINT_INTERVAL_SECONDS = 60.0
@@ -33,34 +33,91 @@ class CacheInUseError(Exception):
     """Another process is writing to the file."""
 
 
+def always(_: object) -> bool:
+    return True
+
+
 class ResultCache:
-    """An open cache file.
+    """A cache in an open file. Without a file, and in a forked process, it finds and stores nothing.
 
     Attributes:
-        before: The results that the file held when it was opened, by key.
-        refused: The number of lines that failed authentication.
-        added: The number of results appended since then.
-        problem: Why the most recent failed write failed, or an empty string.
+        loaded: The results that the file held when it was opened, by key.
+        rejected_count: The number of lines that failed authentication.
+        added_count: The number of results appended since then.
+        write_error: Why the most recent failed write failed, or an empty string.
     """
 
-    def __init__(self, file: FileIO, secret: bytes) -> None:
-        self._file, self._secret = file, secret
+    def __init__(self, file: FileIO | None = None, secret: bytes = b"") -> None:
+        self._file = file
+        self._secret = secret
+        self._owner = os.getpid()
         self._lock = Lock()
         self._last_sync = time.monotonic()
-        self.before: dict[str, bytes] = {}
-        self.refused = self.added = 0
-        self.problem = ""
-        file.seek(0)
-        for line in file.readall().splitlines():
+        self.loaded: dict[str, bytes] = {}
+        self.rejected_count = self.added_count = 0
+        self.write_error = ""
+        for line in () if file is None else file.readall().splitlines():
             signature, _, payload = line.partition(b" ")
             if hmac.compare_digest(signature, self._sign(payload)):
                 key, _, result = payload.partition(b" ")
-                self.before[key.decode()] = result
+                self.loaded[key.decode()] = result
             elif line:
-                self.refused += 1
+                self.rejected_count += 1
 
-    def _sign(self, content: bytes) -> bytes:
-        return hmac.new(self._secret, content, "sha256").hexdigest().encode()
+    @property
+    def is_active(self) -> bool:
+        return self._file is not None and self._owner == os.getpid()
+
+    def digest(self, key: object) -> str:
+        """Return a digest to use in place of a large shared key, or an empty string if the cache is inactive."""
+        return digest(key) if self.is_active else ""
+
+    def compute(
+        self,
+        key: object,
+        work: Callable[[], ResultT],
+        is_final: Callable[[ResultT], bool] = always,
+        shared: Sequence[object] = (),
+    ) -> ResultT:
+        """Return the cached result for `key`, or call `work()`.
+
+        A new result is stored only if `is_final(result)` is true, meaning that more time would not change it. See
+        `CacheEntry` for `shared`.
+        """
+        entry = CacheEntry[ResultT](self, key, shared)
+        if entry.found:
+            return entry.found[0]
+        result = work()
+        if is_final(result):
+            entry.save(result)
+        return result
+
+    def map(
+        self,
+        key: object,
+        items: Sequence[ItemT],
+        compute_all: Callable[[Sequence[ItemT]], Iterable[ResultT]],
+        is_final: Callable[[ResultT], bool] = always,
+    ) -> Iterator[ResultT]:
+        """Return an iterator over the result for each item, in order, using cached results where possible.
+
+        `compute_all` is called immediately with the items that have no cached result.
+        """
+        if not self.is_active:
+            return iter(compute_all(items))
+        shared_key = digest(key)
+        entries = [CacheEntry[ResultT](self, (shared_key, item)) for item in items]
+        uncached = [item for item, entry in zip(items, entries, strict=True) if not entry.found]
+        new_results = iter(compute_all(uncached) if uncached else ())
+
+        def iterate_results() -> Iterator[ResultT]:
+            for entry in entries:
+                result = entry.found[0] if entry.found else next(new_results)
+                if not entry.found and is_final(result):
+                    entry.save(result)
+                yield result
+
+        return iterate_results()
 
     def add(self, key: str, result: bytes) -> None:
         """Append a result. This is thread-safe, and I/O errors such as a full disk are recorded instead of raised."""
@@ -68,30 +125,35 @@ class ResultCache:
         # The leading newline terminates any partially written previous line.
         unwritten = memoryview(b"\n" + self._sign(payload) + b" " + payload)
         with self._lock:
-            if self._file.closed:
+            if self._file is None:
                 return
             try:
                 while unwritten:
                     unwritten = unwritten[self._file.write(unwritten) :]
-                self.added += 1
+                self.added_count += 1
                 if time.monotonic() > self._last_sync + CHECKPOINT_INTERVAL_SECONDS:
                     os.fsync(self._file)
                     self._last_sync = time.monotonic()
-            except OSError as problem:
-                self.problem = problem.strerror or str(problem)
+            except OSError as error:
+                self.write_error = error.strerror or str(error)
 
     def close(self) -> None:
-        with self._lock, suppress(OSError), self._file:
-            os.fsync(self._file)
+        with self._lock, suppress(OSError):
+            file, self._file = self._file, None
+            if file is not None:
+                with file:
+                    os.fsync(file)
+
+    def _sign(self, content: bytes) -> bytes:
+        return hmac.new(self._secret, content, "sha256").hexdigest().encode()
 
 
-_active_caches: list[ResultCache] = []
-os.register_at_fork(after_in_child=_active_caches.clear)
+NO_CACHE = ResultCache()
 
 
 @contextmanager
 def open_result_cache(path: Path, secret: bytes) -> Iterator[ResultCache]:
-    """Activate the cache stored at `path` for the duration of the `with` block.
+    """Open the cache that is stored at `path` for the duration of the block.
 
     Raises:
         OSError: The file cannot be opened or read.
@@ -103,124 +165,61 @@ def open_result_cache(path: Path, secret: bytes) -> Iterator[ResultCache]:
             fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except (BlockingIOError, PermissionError):
             raise CacheInUseError from None
-        _active_caches.append(ResultCache(file, secret))
+        file.seek(0)
+        cache = ResultCache(file, secret)
         try:
-            yield _active_caches[-1]
+            yield cache
         finally:
-            _active_caches.pop().close()
-
-
-def is_keeping() -> bool:
-    return bool(_active_caches)
-
-
-def digest_key(about: object) -> str:
-    """Return a digest to use in place of a large shared key, or an empty string if no cache is active."""
-    return digest(about) if _active_caches else ""
+            cache.close()
 
 
 class CacheEntry(Generic[ResultT]):
     """The cache entry for one work unit.
 
-    `about` is the key: it must identify the kind of work and all of its inputs. Objects in `among` are stored by
-    reference when the result contains them. `found` holds the cached result, or is empty on a cache miss.
+    Objects in `shared` are stored by reference when the result contains them. `found` holds the cached result, or is
+    empty on a cache miss.
     """
 
-    def __init__(self, about: object, among: Sequence[object] = ()) -> None:
-        self._pieces = _active_caches[-1] if _active_caches else None
-        self._key = digest_key(about)
-        self._shared = among
+    def __init__(self, cache: ResultCache, key: object, shared: Sequence[object] = ()) -> None:
+        self._cache = cache
+        self._key = cache.digest(key)
+        self._shared = shared
         self.found: tuple[ResultT] | tuple[()] = ()
-        if self._pieces is not None and self._key in self._pieces.before:
+        if self._key in cache.loaded:
             # The entry may come from different code with the same version number.
             with suppress(TypeError, ValueError, LookupError, ImportError):
-                self.found = (read(json.loads(self._pieces.before[self._key]), among),)
+                self.found = (read(json.loads(cache.loaded[self._key]), shared),)
 
-    def keep(self, result: ResultT) -> None:
-        if self._pieces is None:
+    def save(self, result: ResultT) -> None:
+        if not self._cache.is_active:
             return
         try:
             text = json.dumps(serialize(result, self._shared), separators=(",", ":"))
         except (TypeError, RecursionError) as error:  # A result that cannot be cached must not abort the command.
-            self._pieces.problem = str(error)
+            self._cache.write_error = str(error)
         else:
-            self._pieces.add(self._key, text.encode())
+            self._cache.add(self._key, text.encode())
 
+    @contextmanager
+    def save_periodically(self, take_snapshot: Callable[[], ResultT]) -> Iterator[Callable[[], None]]:
+        """Checkpoint long-running work that cannot be split into units.
 
-def always(_: object) -> bool:
-    return True
+        The work calls the yielded function at each point from which it could resume. That function calls
+        `take_snapshot`, which must return a copy. The latest snapshot is stored periodically and when the block exits.
+        """
+        snapshot: list[ResultT] = []
+        due = time.monotonic() + CHECKPOINT_INTERVAL_SECONDS
 
+        def checkpoint() -> None:
+            nonlocal due
+            if self._cache.is_active:
+                snapshot[:] = [take_snapshot()]
+                if time.monotonic() > due:
+                    self.save(snapshot.pop())
+                    due = time.monotonic() + CHECKPOINT_INTERVAL_SECONDS
 
-def compute_cached(
-    about: object,
-    work: Callable[[], ResultT],
-    is_final: Callable[[ResultT], bool] = always,
-    among: Sequence[object] = (),
-) -> ResultT:
-    """Return the cached result for the key `about`, or call `work()`.
-
-    A new result is stored only if `is_final(result)` is true, meaning that more time would not change it. See
-    `CacheEntry` for `among`.
-    """
-    piece = CacheEntry[ResultT](about, among)
-    if piece.found:
-        return piece.found[0]
-    result = work()
-    if is_final(result):
-        piece.keep(result)
-    return result
-
-
-def map_cached(
-    about: object,
-    items: Sequence[Given],
-    mapped: Callable[[Sequence[Given]], Iterable[ResultT]],
-    is_final: Callable[[ResultT], bool] = always,
-) -> Iterator[ResultT]:
-    """Return an iterator over the result for each item, in order, using cached results where possible.
-
-    `mapped` is called immediately with the items that have no cached result.
-    """
-    if not _active_caches:
-        return iter(mapped(items))
-    shared_key = digest_key(about)
-    pieces = [CacheEntry[ResultT]((shared_key, item)) for item in items]
-    uncached = [item for item, piece in zip(items, pieces, strict=True) if not piece.found]
-    new_results = iter(mapped(uncached) if uncached else ())
-
-    def results() -> Iterator[ResultT]:
-        for piece in pieces:
-            if piece.found:
-                yield piece.found[0]
-                continue
-            result = next(new_results)
-            if is_final(result):
-                piece.keep(result)
-            yield result
-
-    return results()
-
-
-@contextmanager
-def checkpoint_periodically(piece: CacheEntry[ResultT], state: Callable[[], ResultT]) -> Iterator[Callable[[], None]]:
-    """Checkpoint long-running work that cannot be split into units.
-
-    The work calls the yielded function at each point from which it could resume. That function takes a snapshot with
-    `state()`, which must return a copy. The latest snapshot is stored periodically and when the block exits.
-    """
-    snapshot: list[ResultT] = []
-    due = time.monotonic() + CHECKPOINT_INTERVAL_SECONDS
-
-    def checkpoint() -> None:
-        nonlocal due
-        if _active_caches:
-            snapshot[:] = [state()]
-            if time.monotonic() > due:
-                piece.keep(snapshot.pop())
-                due = time.monotonic() + CHECKPOINT_INTERVAL_SECONDS
-
-    try:
-        yield checkpoint
-    finally:
-        if snapshot:
-            piece.keep(snapshot[0])
+        try:
+            yield checkpoint
+        finally:
+            if snapshot:
+                self.save(snapshot[0])

@@ -12,8 +12,10 @@ from importlib import import_module
 from itertools import chain
 from typing import Any
 
-OURS = "oneleader."
-SAME = "="
+TRANSIENT = {"transient": True}
+"""The metadata of a field that is neither serialized nor digested, because it does not affect any result."""
+PACKAGE_PREFIX = "oneleader."
+BACK_REFERENCE = "="
 """The tag of a back-reference to an earlier object. A trace has one model, and its states share most of their parts."""
 _CONSTRUCTORS: dict[str, Callable[[list[Any]], object]] = {
     "tuple": tuple,
@@ -48,7 +50,7 @@ def _decompose(value: Any) -> tuple[str, Sequence[object]]:
 @cache
 def _resolve_type(name: str) -> Any:
     module, _, class_name = name.partition(":")
-    cls = getattr(import_module(module), class_name, None) if module.startswith(OURS) else None
+    cls = getattr(import_module(module), class_name, None) if module.startswith(PACKAGE_PREFIX) else None
     if not (isinstance(cls, type) and (is_dataclass(cls) or issubclass(cls, Enum | tuple))):
         raise TypeError(f"{name} is not a Oneleader data type")
     return cls
@@ -57,25 +59,27 @@ def _resolve_type(name: str) -> Any:
 @cache
 def _field_names(name: str) -> tuple[str, ...]:
     cls = _resolve_type(name)
-    return tuple(field.name for field in fields(cls)) if is_dataclass(cls) else cls._fields
+    if not is_dataclass(cls):
+        return tuple(cls._fields)
+    return tuple(field.name for field in fields(cls) if field.metadata != TRANSIENT)
 
 
-def serialize(value: object, among: Sequence[object] = ()) -> Any:
+def serialize(value: object, shared: Sequence[object] = ()) -> Any:
     """Convert a value to a form that `json.dumps` accepts.
 
-    Objects in `among` are written as references, so the reader must supply the same sequence.
+    Objects in `shared` are written as references, so the reader must supply the same sequence.
 
     Raises:
         TypeError: The value is not serializable.
     """
-    seen = list(among)  # Holding the objects also prevents their `id` from being reused.
+    seen = list(shared)  # Holding the objects also prevents their `id` from being reused.
     index_by_id = {id(item): index for index, item in enumerate(seen)}
 
     def write(item: object) -> Any:
         if _is_scalar(item):
             return item
         if id(item) in index_by_id:
-            return [SAME, index_by_id[id(item)]]
+            return [BACK_REFERENCE, index_by_id[id(item)]]
         name, parts = _decompose(item)
         encoded = [name, *map(write, parts)]
         index_by_id[id(item)] = len(seen)
@@ -85,19 +89,18 @@ def serialize(value: object, among: Sequence[object] = ()) -> Any:
     return write(value)
 
 
-def read(plain: Any, among: Sequence[object] = ()) -> Any:
+def read(plain: Any, shared: Sequence[object] = ()) -> Any:
     """Decode the output of `serialize`.
 
     Raises TypeError, ValueError, LookupError or ImportError if the input is malformed.
     """
-    seen = list(among)
+    seen = list(shared)
 
     def decode(item: Any) -> Any:
         if not isinstance(item, list):
             return item
-        name = item[0]
-        parts = list(map(decode, item[1:]))
-        if name == SAME:
+        name, parts = item[0], list(map(decode, item[1:]))
+        if name == BACK_REFERENCE:
             return seen[parts[0]]
         if name in _CONSTRUCTORS:
             seen.append(_CONSTRUCTORS[name](parts))

@@ -7,7 +7,8 @@ from dataclasses import replace
 
 from oneleader.modelcheck.diff.dead_state import analyze_dead_state
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.initial_states import Beginning, enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.founders import expand_founder_choices

@@ -8,7 +8,7 @@ from oneleader.modelcheck.diff.describe import explain_divergence
 from oneleader.modelcheck.diff.result import SearchResult
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable

@@ -9,7 +9,6 @@ from functools import partial
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
-from oneleader.modelcheck.checkpoint.result_cache import compute_cached
 from oneleader.modelcheck.diff import reference
 from oneleader.modelcheck.diff.c_model import emit_product
 from oneleader.modelcheck.diff.product import ProductProtocol, build_product
@@ -39,7 +38,7 @@ def search(
     CheckpointError if the checkpoint cannot be used.
     """
     cache_key = "a difference", two.mine, two.other, two.seen, two.leads, two.idle is None, limits.max_depth
-    return compute_cached(cache_key, partial(_search, two, limits, watch, folder), _is_final, (two,))
+    return limits.run.cache.compute(cache_key, partial(_search, two, limits, watch, folder), _is_final, (two,))
 
 
 def _is_final(result: SearchResult) -> bool:
@@ -52,7 +51,7 @@ def _search(two: InclusionProblem, limits: Limits, watch: Watch | None, folder: 
         return search_natively(two, limits, watch, folder)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError):
         remaining = limits.seconds and max(limits.seconds - (time.monotonic() - began), 0.001)
-        return reference.search(two, Limits(seconds=remaining, max_depth=limits.max_depth), watch)
+        return reference.search(two, Limits(seconds=remaining, max_depth=limits.max_depth, run=limits.run), watch)
 
 
 def search_natively(
@@ -80,7 +79,7 @@ def _run_search(
 ) -> SearchResult:
     """Run one native search. This can raise _HiddenBoundError only if `heeds_bounds` is true."""
     text = emit_product(both, heeds_bounds=heeds_bounds)
-    explorer = compile_tiered(text) if folder is None else compile_with_checkpoints(text)
+    explorer = compile_tiered(text, limits.run) if folder is None else compile_with_checkpoints(text, limits.run)
     with (
         NativeSearch(explorer, limits) if folder is None else CheckpointedSearch(explorer, limits, folder) as searching
     ):

@@ -24,7 +24,8 @@ from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.engine import NumberOverflowError
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.protocol import FaultKind, Protocol, Row
 

@@ -17,7 +17,8 @@ from typing import NamedTuple
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, describe_group
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import (

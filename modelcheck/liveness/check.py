@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
-from oneleader.modelcheck.checkpoint.result_cache import compute_cached, is_keeping
+from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
@@ -101,7 +102,7 @@ def check_liveness(
                 report_graph_progress(watch and partial(_report_progress, watch, claim)),
             ):
                 search = partial(_check_property, model, claim, limits, reductions, native=native)
-                outcome = known.get(claim.name) or compute_cached(cache_key, search, _is_decided)
+                outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, _is_decided)
             if (
                 prover is not None
                 and not is_large
@@ -109,14 +110,14 @@ def check_liveness(
                 and _has_open_question(outcome)
             ):
                 outcome = try_proof(model, claim, prover) or outcome
-        except KeyboardInterrupt:  # wherever it occurs, the earlier results are still reported
-            outcome = _make_interrupted_result(claim)
+        except STOP_ERRORS as error:  # wherever it occurs, the earlier results are still reported
+            outcome = replace(_make_interrupted_result(claim), stopped=Status.from_error(error))
         if tape is not None and _is_decided(outcome):
             tape.unlink(missing_ok=True)
         elif tape is not None and keeping is not None and (remark := _describe_checkpoint(tape, failures)):
             keeping.on_remark(f"{claim.name}: {remark}")
         yield outcome
-        if outcome.is_violated or outcome.stopped is Status.CANCELLED:
+        if outcome.is_violated or outcome.stopped is Status.CANCELLED or (outcome.stopped and limits.run.is_expired):
             return
 
 
@@ -136,7 +137,7 @@ def _can_use_second_process(limits: Limits) -> bool:
     """
     others = (thread for thread in threading.enumerate() if thread is not threading.current_thread())
     is_alone = all(thread.daemon for thread in others)  # The searches and the status line use daemon threads.
-    return limits.threads > 1 and is_alone and not limits.seconds and not is_keeping()
+    return limits.threads > 1 and is_alone and not limits.seconds and not limits.run.cache.is_active
 
 
 def _has_open_question(result: RecoversResult) -> bool:

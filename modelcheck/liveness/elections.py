@@ -87,7 +87,9 @@ def explore_elections(model: Model, raised_by: int, limits: Limits) -> Iterator[
     `CompilerNotFoundError`, `CompilationError`, `SearchStoppedError`, `NumberOverflowError` or `MemoryError`.
     """
     prepared = prepare_election_model(model, raised_by)
-    compiled = compile_with_goals(prepared, Goals(elects=True), compute_liveness_reductions(prepared, ALL, limits))
+    compiled = compile_with_goals(
+        prepared, Goals(elects=True), compute_liveness_reductions(prepared, ALL, limits), run=limits.run
+    )
     with open_graph(compiled, limits) as reached:
         reached.add_reachable_states()
         yield Elections(compiled, reached, limits)

@@ -10,9 +10,10 @@ from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_
 from dataclasses import field
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
+from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.checkpoint import attach, is_taped
 from oneleader.modelcheck.liveness.model_preparation import (
     get_leads_to_increment,
@@ -27,8 +28,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
 from oneleader.modelcheck.native.labels import Action, list_actions
-from oneleader.modelcheck.native.precompile import prepare, take_prepared
-from oneleader.modelcheck.native.tiers import load_tiered, plan_tiers, precompile_specialized
+from oneleader.modelcheck.native.precompile import find_reductions
+from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
 from oneleader.spec.immutable import immutable
@@ -128,30 +129,28 @@ def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits:
     """Return those of the wanted reductions that can be computed within the time limit.
 
     A checkpoint is valid for only one program, so with a checkpoint the reductions do not depend on time."""
-    request = prepared, wanted, 0.0 if is_taped() else limits.seconds
-    return take_prepared(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
+    return find_reductions(prepared, wanted, 0.0 if is_taped() else limits.seconds, limits.run, covers=False)
 
 
-def precompile_leads_to(model: Model, claim: Property, wanted: frozenset[str]) -> None:
+def precompile_leads_to(model: Model, claim: Property, wanted: frozenset[str], run: RunContext) -> None:
     """Run the analyses for the first search of a `leads_to` without a time limit, and start an optimized build.
 
     Raises CompilerNotFoundError or UnsupportedModelError.
     """
     prepared = prepare_model(model, claim, get_leads_to_increment(model))
-    request = prepared, select_leads_to_reductions(wanted), 0.0
-    reductions = prepare(("liveness reductions", request), lambda: compute_reductions(*request, covers=False))
-    precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program)
+    reductions = find_reductions(prepared, select_leads_to_reductions(wanted), 0.0, run, covers=False, is_early=True)
+    precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program, run)
 
 
 def compile_with_goals(
-    model: Model, goals: Goals, reductions: Reductions, spec: Protocol | None = None
+    model: Model, goals: Goals, reductions: Reductions, spec: Protocol | None = None, run: RunContext = DEFAULT_RUN
 ) -> CompiledModel:
     """Compile a prepared model. If `spec` is the protocol before its preparation, their searches share a library.
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
     emitted = emit(model, reductions, goals, spec)
-    library, optimizer = load_tiered(plan_tiers(emitted.program, QUICKLY_COMPILED))
+    library, optimizer = load_tiered(emitted.program, run.limit_optimization(QUICKLY_COMPILED))
     words = POINTER(c_uint64)
     library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int]
     library.graph_new.restype = c_void_p
@@ -196,6 +195,7 @@ class Graph:
 
     compiled: CompiledModel
     handle: c_void_p = field(repr=False)
+    context: RunContext = field(repr=False)
 
     def __len__(self) -> int:
         return int(self.compiled.core.graph_count(self.handle))
@@ -341,7 +341,8 @@ class Graph:
         watch = _watch.get()
         report = None if watch is None else lambda: watch(len(self), self.bytes)
         cancel = partial(self.compiled.core.graph_cancel, self.handle)
-        status = Status(run_cancellable(call, cancel, report, optimizer=self.compiled.explorer.optimizer))
+        code = run_cancellable(call, cancel, self.context, self.compiled.explorer.optimizer, report)
+        status = Status.from_native(code, self.context)
         if self.compiled.core.search_too_large():
             raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
         if status is not Status.EXHAUSTED:
@@ -384,7 +385,7 @@ def open_graph(
         if leaving:
             compiled.core.graph_leave(handle, int(levelling))
         with compiled.explorer.optimizer.activate():
-            yield Graph(compiled, handle)
+            yield Graph(compiled, handle, limits.run)
     finally:
         compiled.core.graph_free(handle)
 

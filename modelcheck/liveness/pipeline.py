@@ -94,7 +94,7 @@ class LivenessTask(Generic[ResultT]):
         try:
             reductions = compute_liveness_reductions(prepared, self.reductions, limits)
             original = self.model.protocol if self.shares_library else None
-            return compile_with_goals(prepared, goals_of(claim), reductions, original)
+            return compile_with_goals(prepared, goals_of(claim), reductions, original, limits.run)
         except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
             return None
 
@@ -122,6 +122,7 @@ def make_time_check(limits: Limits) -> VisitCallback:
     deadline = time.monotonic() + limits.seconds
 
     def check_time() -> None:
+        limits.run.check()
         if limits.seconds and time.monotonic() > deadline:
             raise SearchStoppedError(Status.TIME)
 

@@ -10,7 +10,7 @@ from itertools import chain, tee
 from typing import TypeVar, assert_never
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.base.timeout import Alarm, interrupt_after
+from oneleader.modelcheck.base.run import OutOfTimeError
 from oneleader.modelcheck.diff.alignment import iter_aligned_models
 from oneleader.modelcheck.diff.describe import explain_divergence
 from oneleader.modelcheck.diff.result import SearchResult
@@ -18,9 +18,10 @@ from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem
 from oneleader.modelcheck.mutations.mutants import Mutation
 from oneleader.modelcheck.mutations.refinement import REFINES, Core
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED, limit_optimization
-from oneleader.modelcheck.search.checks import Options, describe_sizes, run_check
+from oneleader.modelcheck.native.build import QUICKLY_COMPILED, UNOPTIMISED
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
@@ -130,8 +131,7 @@ class Classifier:
         now = time.monotonic()
         until = min(filter(None, (until, self.each and now + self.each)), default=0.0)
         try:
-            with interrupt_after(until and max(until - now, 0.001)) as alarm:
-                result = self._answer_by_deadline(before.mutation, question, until, alarm)
+            result = self._answer_by_deadline(before.mutation, question, until)
         except SpecError as error:
             result = UnclassifiedMutant(f"the mutant cannot be checked: {error.diagnostics[0].message}")
         except EngineUnavailableError as error:
@@ -144,13 +144,11 @@ class Classifier:
             result = EquivalentMutant(within, tuple(sorted({*before.fate.reached, *result.reached})))
         return MutantResult(before.mutation, result, (*before.checks, self.check.name))
 
-    def _answer_by_deadline(self, mutation: Mutation, question: Stage, until: float, alarm: Alarm) -> Fate | None:
+    def _answer_by_deadline(self, mutation: Mutation, question: Stage, until: float) -> Fate | None:
         """Answer the question, or return Unknown if the deadline interrupts the work."""
         try:
             result = self._answer(mutation, question, until)
-        except KeyboardInterrupt:
-            if not alarm.has_rung:
-                raise
+        except OutOfTimeError:
             return UnclassifiedMutant(NO_TIME)
         return (
             UnclassifiedMutant(NO_TIME)
@@ -162,7 +160,7 @@ class Classifier:
         match question:
             case Stage.FATE:
                 return (
-                    self._check_refinement(mutation)
+                    self._check_refinement(mutation, until)
                     or self._check_properties(mutation, until)
                     or self._find_difference(mutation, until)
                 )
@@ -178,10 +176,10 @@ class Classifier:
         if not until:
             return self.options
         remaining = max(until - time.monotonic(), 0.001)
-        return replace(self.options, limits=replace(self.options.limits, seconds=remaining))
+        return self.options.with_limits(seconds=remaining, run=self.options.run.until(until))
 
-    def _check_refinement(self, mutation: Mutation) -> KilledMutant | None:
-        why = self.core and self.core.explain_failure(mutation.protocol)
+    def _check_refinement(self, mutation: Mutation, until: float) -> KilledMutant | None:
+        why = self.core and self.core.explain_failure(mutation.protocol, self._limit_options(until).run)
         return KilledMutant(REFINES, None, f"{self.core.size} of each process type", why) if self.core and why else None
 
     def _check_properties(self, mutation: Mutation, until: float) -> KilledMutant | UnclassifiedMutant | None:
@@ -263,12 +261,8 @@ def _search_in_two_stages(
 
     Most mutants are exposed early, so this usually saves the time of an optimizing compilation.
     """
-    with limit_optimization(UNOPTIMISED):
-        result = search(replace(options, limits=replace(options.limits, memory_bytes=at_first)))
-    if not is_cut(result):
-        return result
-    with limit_optimization(QUICKLY_COMPILED):
-        return search(options)
+    result = search(options.with_limits(memory_bytes=at_first, run=options.run.limit_optimization(UNOPTIMISED)))
+    return search(options.with_run(options.run.limit_optimization(QUICKLY_COMPILED))) if is_cut(result) else result
 
 
 def _is_cut(exploration: Exploration) -> bool:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.mutations.operators import Edit, MutationOperator, SourceText, iter_edits
 from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -41,18 +42,18 @@ class Mutation:
         return f"line {self.line}: {self.says}"
 
 
-def generate_mutants(protocol: Protocol) -> tuple[Mutation, ...]:
+def generate_mutants(protocol: Protocol, run: RunContext = DEFAULT_RUN) -> tuple[Mutation, ...]:
     """Return all valid mutants, ordered by the plausibility of their operator and then by line."""
     text = normalize_text(protocol.source.text)
     file = parse(Source(protocol.source.name, text))
     written = SourceText(text)
     known_warnings = {warning.message for warning in check(file.source)[1]}
     order = list(MutationOperator)
-    mutants = [
-        mutant
-        for slip in iter_edits(file, written)
-        if (mutant := _apply_edit(file, written, slip, known_warnings)) is not None
-    ]
+    mutants = []
+    for slip in iter_edits(file, written):
+        run.check()
+        if (mutant := _apply_edit(file, written, slip, known_warnings)) is not None:
+            mutants.append(mutant)
     return tuple(sorted(_deduplicate(protocol, mutants), key=lambda mutant: (order.index(mutant.sort), mutant.line)))
 
 

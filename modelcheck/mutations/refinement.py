@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 
@@ -17,7 +18,7 @@ class Core:
     protocol: Protocol
     size: int
 
-    def explain_failure(self, full: Protocol) -> str | None:
+    def explain_failure(self, full: Protocol, run: RunContext = DEFAULT_RUN) -> str | None:
         """Return why refinement is not proved for `full`: an empty string if it is proved, or None if undecided."""
         # These modules load the solver, which is slow.
         from oneleader.modelcheck.proof.encode.setting import UnprovableError
@@ -25,7 +26,7 @@ class Core:
         from oneleader.modelcheck.refinement.smt_check import check_refinement_at_size
 
         try:
-            result = check_refinement_at_size(build_refinement_mapping(full, self.protocol), self.size, SECONDS)
+            result = check_refinement_at_size(build_refinement_mapping(full, self.protocol), self.size, SECONDS, run)
         except RefinementMappingError as error:
             return error.reasons[0]
         except UnprovableError:

@@ -9,14 +9,13 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.base.executor import ProcessPool, process_pool
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
-from oneleader.modelcheck.base.timeout import interrupt_after
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, digest_key
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.mutations.classify import (
     A_LITTLE,
     SOME,
@@ -31,8 +30,7 @@ from oneleader.modelcheck.mutations.classify import (
 from oneleader.modelcheck.mutations.mutants import Mutation, generate_mutants
 from oneleader.modelcheck.mutations.refinement import REFINES, Core
 from oneleader.modelcheck.search.answers import STOPPED
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
@@ -43,7 +41,6 @@ MEMORY, TIMES = 2**27, 4
 this stops a search at the same point on a busy machine.
 """
 
-ResultT = TypeVar("ResultT")
 ProgressCallback = Callable[[MutantResult, int, int], None]
 """A progress callback. It receives each result, the number of mutants that this check has tested, and their total."""
 
@@ -122,7 +119,7 @@ class SurveyRun:
         self._until = began + self.seconds if self.seconds else 0.0
         interrupted, is_over = False, True
         try:
-            mutations = mutations or _call_with_timeout(lambda: generate_mutants(self.protocol), self.seconds)
+            mutations = mutations or generate_mutants(self.protocol, self._limit_run())
             for check in self.checks:
                 if not self._asked:
                     pending = {
@@ -133,7 +130,7 @@ class SurveyRun:
                     continue
                 is_over &= self._run_check(check, self._select_by_fate(EquivalentMutant), Stage.DIFFERENCE)
                 is_over &= self._run_check(check, self._select_by_fate(SurvivingMutant), Stage.NOTICED)
-        except _OutOfTimeError:
+        except OutOfTimeError:
             is_over = False
         except KeyboardInterrupt:
             interrupted, is_over = True, False
@@ -176,8 +173,8 @@ class SurveyRun:
             if _gave_up_on_dead_messages(verdict):
                 choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
         limits = replace(self.options.limits, memory_bytes=memory)
-        judge = replace(judge, options=replace(self.options, limits=limits, choice=choice, kept=None))
-        cache_key = digest_key(("a planted mistake", replace(judge, each=0.0), question))
+        judge = replace(judge, options=replace(self.options, limits=limits, choice=choice, checkpoint_directory=None))
+        cache_key = self.options.run.cache.digest(("a planted mistake", replace(judge, each=0.0), question))
         if self.cluster_cores:
             return self._test_mutants(
                 lambda item: submit_to_cluster(_judge_remotely, judge, item, question, self._time_left()),
@@ -190,24 +187,21 @@ class SurveyRun:
             )
 
     def _is_refined(self, core: Core) -> bool:
-        """Return whether the original spec provably refines `core`. Raises _OutOfTimeError or KeyboardInterrupt."""
-        return _call_with_timeout(lambda: core.explain_failure(self.protocol) == "", self._time_left())
+        """Return whether the original spec provably refines `core`. Raises OutOfTimeError or KeyboardInterrupt."""
+        return not core.explain_failure(self.protocol, self._limit_run())
+
+    def _limit_run(self) -> RunContext:
+        return self.options.run.within(self._time_left() or None)
 
     def _time_left(self) -> float:
         return self._until and max(self._until - time.monotonic(), 0.001)
 
     def _check_original(self, check: Check, options: Options) -> Verdict | None:
         """Check the original spec. Return None if time runs out, and raise KeyboardInterrupt on Ctrl-C."""
-        with interrupt_after(options.limits.seconds) as alarm:
-            try:
-                verdict = run_resumable_check(self.protocol, check, options)
-                if not any(exploration.is_interrupted for exploration in verdict.explorations):
-                    return verdict
-            except KeyboardInterrupt:
-                pass
-        if not alarm.has_rung:
-            raise KeyboardInterrupt
-        return None
+        run = self._limit_run()
+        verdict = run_check(self.protocol, check, options.with_run(run))
+        verdict.raise_if_interrupted()
+        return None if run.is_expired and verdict.answer is Answer.UNKNOWN else verdict
 
     def _test_mutants(
         self, submit: Callable[[MutantResult], Future[MutantResult]], pending: dict[int, MutantResult], cache_key: str
@@ -216,7 +210,9 @@ class SurveyRun:
 
         A mutant is submitted only when a worker is free, so that none starts after the deadline.
         """
-        pieces = {number: _get_cache_entry(cache_key, mutant) for number, mutant in pending.items()}
+        pieces = {
+            number: _get_cache_entry(self.options.run.cache, cache_key, mutant) for number, mutant in pending.items()
+        }
         running: dict[Future[MutantResult], tuple[int, float]] = {}
         judged, concurrency = 0, self.cluster_cores or self.jobs
 
@@ -246,7 +242,7 @@ class SurveyRun:
                 number, began = running.pop(future)
                 result = _get_result(future, pending[number])
                 if self._is_final(result, began):
-                    pieces[number].keep((result.fate, result.checks))
+                    pieces[number].save((result.fate, result.checks))
                 record(number, result)
 
     def _is_final(self, result: MutantResult, began: float) -> bool:
@@ -256,24 +252,11 @@ class SurveyRun:
         return not isinstance(result.fate, UnclassifiedMutant) or STOPPED[Status.MEMORY] in result.fate.why
 
 
-def _get_cache_entry(cache_key: str, before: MutantResult) -> CacheEntry[tuple[Fate, tuple[str, ...]]]:
+def _get_cache_entry(
+    cache: ResultCache, cache_key: str, before: MutantResult
+) -> CacheEntry[tuple[Fate, tuple[str, ...]]]:
     """Return the cache entry for a mutant's classification and the checks that were run on it."""
-    return CacheEntry((cache_key, before.mutation.protocol.source.text, before.fate, before.checks))
-
-
-class _OutOfTimeError(Exception):
-    """Time ran out before any mutant was tested."""
-
-
-def _call_with_timeout(work: Callable[[], ResultT], seconds: float) -> ResultT:
-    """Call `work` with a time limit. Raises _OutOfTimeError when it expires, and KeyboardInterrupt on Ctrl-C."""
-    with interrupt_after(seconds) as alarm:
-        try:
-            return work()
-        except KeyboardInterrupt:
-            if not alarm.has_rung:
-                raise
-    raise _OutOfTimeError
+    return CacheEntry(cache, (cache_key, before.mutation.protocol.source.text, before.fate, before.checks))
 
 
 def _sort_rows_by_size(check: Check) -> Check:

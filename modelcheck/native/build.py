@@ -12,13 +12,14 @@ import shlex
 import shutil
 import sys
 from collections.abc import Generator, Iterator
-from contextlib import closing, contextmanager, suppress
-from contextvars import ContextVar
+from contextlib import closing, suppress
 from functools import cache
 from pathlib import Path
+from subprocess import TimeoutExpired
 from threading import get_ident
 from typing import Self
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native import library_cache
 from oneleader.modelcheck.native.compiler_process import Process, run_compiler, scratch_directory
 from oneleader.spec.cache import writable_cache
@@ -39,24 +40,13 @@ FLAGS = (
 )
 DISK_FULL_ERRORS = (errno.ENOSPC, errno.EDQUOT)
 
-_hardest = ContextVar("_hardest", default=OPTIMISED)
 _owner_threads: dict[Path, int] = {}
 """The thread that first loaded each library."""
 
 
-@contextmanager
-def limit_optimization(level: str) -> Iterator[None]:
-    """Cap the optimization level within the block, for callers that run one small search or hundreds of them."""
-    token = _hardest.set(min(level, _hardest.get()))
-    try:
-        yield
-    finally:
-        _hardest.reset(token)
-
-
 def clamp_level(level: str) -> str:
-    """Return `level`, lowered to the limit that is in force."""
-    return min(level, _hardest.get(), MAX_LEVEL)
+    """Return `level`, lowered to `MAX_LEVEL`."""
+    return min(level, MAX_LEVEL)
 
 
 class CompilerNotFoundError(Exception):
@@ -161,8 +151,8 @@ class Build:
 
     Leaving its `with` block stops the compiler."""
 
-    def __init__(self, target: Target) -> None:
-        self._steps = _try_compilers(target)
+    def __init__(self, target: Target, run: RunContext = DEFAULT_RUN) -> None:
+        self._steps = _try_compilers(target, run)
         self._process: Process | None = None
         self._result: Path | CompilerNotFoundError | CompilationError | None = None
 
@@ -183,26 +173,33 @@ class Build:
                 self._result = error
         return self._result is not None
 
-    def wait(self) -> Path:
+    def wait(self, run: RunContext = DEFAULT_RUN) -> Path:
         """Return the path of the library. Raises CompilerNotFoundError or CompilationError."""
         while not self.poll():
             assert self._process is not None
-            self._process.wait()
+            _wait_for(self._process, run)
         if isinstance(self._result, Exception):
             raise self._result
         assert self._result is not None
         return self._result
 
 
-def build(text: str, level: str = OPTIMISED) -> Path:
+def _wait_for(process: Process, run: RunContext) -> None:
+    while process.returncode is None:
+        run.check()
+        with suppress(TimeoutExpired):
+            process.wait(run.poll_seconds)
+
+
+def build(text: str, level: str = OPTIMISED, run: RunContext = DEFAULT_RUN) -> Path:
     """Return the shared library of one translation unit. Raises CompilerNotFoundError or CompilationError."""
-    return build_target(Target(text, clamp_level(level)))
+    return build_target(Target(text, clamp_level(min(level, run.max_optimization))), run)
 
 
-def build_target(target: Target) -> Path:
+def build_target(target: Target, run: RunContext = DEFAULT_RUN) -> Path:
     """Return the shared library of a target. Raises CompilerNotFoundError or CompilationError."""
-    with Build(target) as compilation:
-        return compilation.wait()
+    with Build(target, run) as compilation:
+        return compilation.wait(run)
 
 
 def find_built(target: Target) -> Path | None:
@@ -252,11 +249,11 @@ def _load_from_memory(path: Path) -> ctypes.CDLL:
     return ctypes.CDLL(str(copy))
 
 
-def _try_compilers(target: Target) -> Steps:
+def _try_compilers(target: Target, run: RunContext) -> Steps:
     failures: list[CompilationError] = []
     for command in find_compilers():
         try:
-            return (yield from _compile(target, command, ".so"))
+            return (yield from _compile(target, command, ".so", run))
         except CompilationError as problem:
             failures.append(problem)
         except OSError as problem:
@@ -264,13 +261,13 @@ def _try_compilers(target: Target) -> Steps:
     raise failures[0]
 
 
-def _compile(target: Target, command: tuple[str, ...], suffix: str) -> Steps:
+def _compile(target: Target, command: tuple[str, ...], suffix: str, run: RunContext) -> Steps:
     """Compile a library (`.so`) or an object file (`.o`) with one compiler, unless it is cached."""
     directory = writable_cache()
     key = _cache_key(target, command, suffix)
     if cached := library_cache.find(directory, key):
         return cached
-    objects = [str(_compile_engine(target.engine, command))] if target.engine else []
+    objects = [str(_compile_engine(target.engine, command, run))] if target.engine else []
     flags = FLAGS if suffix == ".so" else ("-c", *(flag for flag in FLAGS if flag != "-shared"))
     with scratch_directory(directory) as scratch:
         source, built, log = scratch / "model.c", scratch / f"model{suffix}", scratch / "errors.txt"
@@ -289,12 +286,12 @@ def _compile(target: Target, command: tuple[str, ...], suffix: str) -> Steps:
     raise CompilationError(f"the C compiler {shlex.join(command)} failed: {reason}")
 
 
-def _compile_engine(text: str, command: tuple[str, ...]) -> Path:
+def _compile_engine(text: str, command: tuple[str, ...], run: RunContext) -> Path:
     """Return the engine's object file. This blocks, so that concurrent builds do not each compile the engine."""
-    with closing(_compile(Target(text, min(QUICKLY_COMPILED, MAX_LEVEL)), command, ".o")) as steps:
+    with closing(_compile(Target(text, min(QUICKLY_COMPILED, MAX_LEVEL)), command, ".o", run)) as steps:
         try:
             while True:
-                next(steps).wait()
+                _wait_for(next(steps), run)
         except StopIteration as stop:
             path: Path = stop.value
             return path

@@ -9,7 +9,8 @@ from ctypes import c_char_p, c_double, c_uint64, c_void_p
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits, Outcome, Progress, Status
-from oneleader.modelcheck.base.timeout import cancel_on_interrupt
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.emit import ModelSource
 from oneleader.modelcheck.native.engine import Explorer, NativeSearch, compile_model
 from oneleader.modelcheck.native.source import read_c_source
@@ -20,7 +21,6 @@ CHECKPOINT_INTERVAL_SECONDS = 300.0
 """The number of seconds between checkpoints. A checkpoint is written only at the end of a BFS level."""
 WENT_ON = "resumed from depth"
 BEGAN_ANEW = "restarted from scratch: a checkpoint made with --disk or --on cannot be used without them, and vice versa"
-OF_ITS_BEGINNING = (WENT_ON, BEGAN_ANEW)
 DAMAGED, TOO_LARGE = 1, 2
 
 
@@ -40,9 +40,9 @@ def to_be_kept(emitted: ModelSource) -> ModelSource:
     return emitted.extend(read_c_source("checkpoint.c"))
 
 
-def compile_with_checkpoints(emitted: ModelSource) -> Explorer:
+def compile_with_checkpoints(emitted: ModelSource, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile an explorer that supports checkpoints. Raises CompilerNotFoundError or CompilationError."""
-    explorer = compile_model(to_be_kept(emitted))
+    explorer = compile_model(to_be_kept(emitted), run=run)
     library = explorer.core
     library.search_kept_in.argtypes = [c_void_p, c_char_p, c_char_p, c_double]
     library.search_kept_in.restype = None
@@ -57,19 +57,22 @@ class CheckpointedSearch(NativeSearch):
     The constructor raises CheckpointError if the checkpoint cannot be loaded.
     """
 
-    def __init__(self, of: Explorer, limits: Limits, folder: Path, every: float = CHECKPOINT_INTERVAL_SECONDS) -> None:
-        super().__init__(of, limits)
-        self.file = get_checkpoint_path(of.emitted, folder)
+    def __init__(
+        self, explorer: Explorer, limits: Limits, folder: Path, every: float = CHECKPOINT_INTERVAL_SECONDS
+    ) -> None:
+        super().__init__(explorer, limits)
+        self.file = get_checkpoint_path(explorer.emitted, folder)
         self._c_strings = str(self.file).encode(), HEADER.encode()  # The C code keeps pointers to these.
-        of.core.search_kept_in(self._search, *self._c_strings, every)
+        explorer.core.search_kept_in(self._search, *self._c_strings, every)
         self.went_on_from: Progress | None = None
         if self.file.exists():
             try:
                 self._load_checkpoint()
             except CheckpointError:
-                of.core.search_free(self._search)
+                explorer.core.search_free(self._search)
                 raise
             self.went_on_from = self.progress()
+            self.resume_remarks = (f"{WENT_ON} {self.went_on_from.depth}",)
 
     def _load_checkpoint(self) -> None:
         with self.file.open("rb") as file:
@@ -85,10 +88,8 @@ class CheckpointedSearch(NativeSearch):
     def run(self, watch: Callable[[Progress], None] | None = None, every: float = 0.2) -> Outcome:
         """Run the search, and save a checkpoint if it ends early."""
         outcome = super().run(watch, every)
-        if self.went_on_from is not None:
-            self.remarks += (f"{WENT_ON} {self.went_on_from.depth}",)
         if outcome.status in (Status.MEMORY, Status.TIME, Status.CANCELLED, Status.DEPTH):
-            with cancel_on_interrupt(lambda: None):
+            with intercept_interrupts(lambda: None):
                 is_saved = self.explorer.core.search_keep(self._search)
             self.remarks += (
                 f"a checkpoint is saved in {self.file}"

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from oneleader.modelcheck.base.timeout import defer_interrupts
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.modelcheck.native.library_cache import SCRATCH_PREFIX
 
 Process = subprocess.Popen[bytes]

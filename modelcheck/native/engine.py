@@ -9,23 +9,20 @@ from contextlib import ExitStack
 from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
 from dataclasses import field
 from functools import partial
-from threading import Event, Thread
 from typing import Self
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
-from oneleader.modelcheck.base.timeout import cancel_on_interrupt
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.build import OPTIMISED, build, load
 from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.packing import pack, unpack
-from oneleader.modelcheck.native.tiers import Optimizer, load_tiered, plan_tiers
+from oneleader.modelcheck.native.tiers import Optimizer, load_tiered
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.immutable import immutable
 
 Words = tuple[int, ...]
-
-POLL_INTERVAL_SECONDS = 0.02
-"""How often a running search checks for a faster build."""
 
 
 class SearchOptions(ctypes.Structure):
@@ -95,7 +92,7 @@ class Explorer:
             capacity = count
 
 
-def build_explorer(model: Model, reductions: Reductions | None = None) -> Explorer:
+def build_explorer(model: Model, reductions: Reductions | None = None, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile a model, or load it from the cache. By default, all applicable reductions are used.
 
     Raises:
@@ -103,22 +100,23 @@ def build_explorer(model: Model, reductions: Reductions | None = None) -> Explor
         CompilerNotFoundError: No C compiler was found.
         CompilationError: The generated code did not compile.
     """
-    return compile_tiered(emit(model, compute_reductions(model) if reductions is None else reductions))
+    return compile_tiered(emit(model, compute_reductions(model) if reductions is None else reductions), run)
 
 
-def compile_model(emitted: ModelSource, level: str = OPTIMISED) -> Explorer:
+def compile_model(emitted: ModelSource, level: str = OPTIMISED, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile a model as one translation unit at a fixed level. Raises CompilerNotFoundError or CompilationError."""
-    library = load(build(emitted.text, level))
+    library = load(build(emitted.text, level, run))
     return _bind(emitted, library, Optimizer(library))
 
 
-def compile_tiered(emitted: ModelSource, max_level: str = OPTIMISED, *, expect_long_search: bool = False) -> Explorer:
+def compile_tiered(
+    emitted: ModelSource, run: RunContext = DEFAULT_RUN, *, expect_long_search: bool = False
+) -> Explorer:
     """Compile a model quickly, and optimize it during long searches.
 
     Raises CompilerNotFoundError or CompilationError.
     """
-    tiers = plan_tiers(emitted.program, max_level)
-    return _bind(emitted, *load_tiered(tiers, expect_long_search=expect_long_search))
+    return _bind(emitted, *load_tiered(emitted.program, run, expect_long_search=expect_long_search))
 
 
 def _bind(emitted: ModelSource, library: ctypes.CDLL, optimizer: Optimizer) -> Explorer:
@@ -160,66 +158,50 @@ class NumberOverflowError(Exception):
 def run_cancellable(
     call: Callable[[], int],
     cancel: Callable[[], None],
+    run: RunContext,
+    optimizer: Optimizer,
     watch: Callable[[], None] | None = None,
     every: float = 0.2,
-    optimizer: Optimizer | None = None,
 ) -> int:
-    """Run a long native call in another thread, so that Ctrl-C and time limits can cancel it.
+    """Call `run.call_native`. Meanwhile, poll `optimizer`, and call `watch` every `every` seconds."""
+    watch_at = time.monotonic() + every
+    cpu_seconds = time.process_time()
 
-    The call has always returned when this does, so its memory can then be freed. Meanwhile, `watch` is called every
-    `every` seconds, and `optimizer` is polled."""
-    results: list[int] = []
-    ended = Event()
+    def poll() -> None:
+        nonlocal watch_at, cpu_seconds
+        previous, cpu_seconds = cpu_seconds, time.process_time()
+        optimizer.record(cpu_seconds - previous)
+        optimizer.poll()
+        if watch is not None and time.monotonic() >= watch_at:
+            watch()
+            watch_at = time.monotonic() + every
 
-    def work() -> None:
-        try:
-            results.append(call())
-        finally:
-            ended.set()
-
-    with cancel_on_interrupt(cancel):
-        watch_at = time.monotonic() + every
-        cpu_seconds = time.process_time()
-        if optimizer is not None:
-            optimizer.poll()  # for a long series of short calls
-        Thread(target=work, daemon=True).start()
-        try:
-            while not ended.wait(min(every, POLL_INTERVAL_SECONDS)):
-                if optimizer is not None:
-                    previous = cpu_seconds
-                    cpu_seconds = time.process_time()
-                    optimizer.record(cpu_seconds - previous)
-                    optimizer.poll()
-                if watch is not None and time.monotonic() >= watch_at:
-                    watch()
-                    watch_at = time.monotonic() + every
-            if optimizer is not None:
-                optimizer.record(time.process_time() - cpu_seconds)
-        finally:
-            if not ended.is_set():
-                cancel()
-            ended.wait()
-    return results[0]
+    with intercept_interrupts(cancel):
+        optimizer.poll()  # for a long series of short calls
+        result = run.call_native(call, cancel, poll)
+    optimizer.record(time.process_time() - cpu_seconds)
+    return result
 
 
 class NativeSearch:
     """A single breadth-first search of a compiled model. Use it as a context manager to free its state table."""
 
+    resume_remarks: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
 
-    def __init__(self, of: Explorer, limits: Limits) -> None:
-        self.explorer = of
+    def __init__(self, explorer: Explorer, limits: Limits) -> None:
+        self.explorer = explorer
+        self._run = limits.run
         self._cleanup = ExitStack()
         options = SearchOptions(
-            limits.memory_bytes,
-            limits.seconds,
-            limits.threads,
-            2**32 - 1 if limits.max_depth is None else limits.max_depth,
-            int(limits.stop_at_violation),
-            0,
-            limits.max_states,
+            memory_bytes=limits.memory_bytes,
+            seconds=limits.seconds,
+            threads=limits.threads,
+            max_depth=2**32 - 1 if limits.max_depth is None else limits.max_depth,
+            stop_at_violation=int(limits.stop_at_violation),
+            max_states=limits.max_states,
         )
-        self._search = c_void_p(of.core.search_new(byref(options)))
+        self._search = c_void_p(explorer.core.search_new(byref(options)))
         if self._search.value is None:
             raise MemoryError("not enough memory to start the search")
 
@@ -245,13 +227,11 @@ class NativeSearch:
             NumberOverflowError: A multiplication overflowed 64 bits.
         """
         call = partial(self.explorer.core.search_run, self._search)
-        status = Status(run_cancellable(call, self.cancel, self._make_reporter(watch), every, self.explorer.optimizer))
+        report = None if watch is None else lambda: watch(self.progress())
+        code = run_cancellable(call, self.cancel, self._run, self.explorer.optimizer, report, every)
         if self.explorer.core.search_too_large():
             raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
-        return self._outcome(status)
-
-    def _make_reporter(self, watch: Callable[[Progress], None] | None) -> Callable[[], None] | None:
-        return None if watch is None else lambda: watch(self.progress())
+        return self._outcome(Status.from_native(code, self._run))
 
     def cancel(self) -> None:
         """Stop the search. This may be called from any thread while the search runs."""
@@ -283,15 +263,15 @@ class NativeSearch:
             if library.search_hit(self._search, number, byref(depth), state):
                 hits.append(Hit(checked, depth.value + int(checked.in_step), tuple(state)))
         return Outcome(
-            status,
-            counters.states,
-            counters.steps,
-            tuple(levels),
-            tuple(hits),
-            emitted.start.taken | {point for point in range(points) if covered[point // 64] >> point % 64 & 1},
-            frozenset(name for i, name in enumerate(emitted.bounds.names) if flags >> i & 1),
-            library.search_seconds(self._search),
-            counters.table_bytes,
+            status=status,
+            states=counters.states,
+            steps=counters.steps,
+            levels=tuple(levels),
+            hits=tuple(hits),
+            covered=emitted.start.taken | {point for point in range(points) if covered[point // 64] >> point % 64 & 1},
+            reached=frozenset(name for i, name in enumerate(emitted.bounds.names) if flags >> i & 1),
+            seconds=library.search_seconds(self._search),
+            bytes=counters.table_bytes,
         )
 
     def states(self) -> list[Words]:
@@ -313,6 +293,6 @@ class NativeSearch:
         out = (c_uint64 * ((depth + 1) * width))()
         state = (c_uint64 * width)(*hit.state)
         call = partial(self.explorer.core.search_trace, self._search, state, depth, out)
-        if not run_cancellable(call, self.cancel, optimizer=self.explorer.optimizer):
+        if not run_cancellable(call, self.cancel, self._run.without_deadline(), self.explorer.optimizer):
             return None
         return tuple(tuple(out[i * width : (i + 1) * width]) for i in range(depth + 1))

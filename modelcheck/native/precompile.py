@@ -1,93 +1,89 @@
 """Prepare and compile models before they are needed, so that compilers run in parallel with each other and Python.
 
-This is only an optimization. Outside of `allow_precompilation`, every model is prepared and compiled when it is needed.
+This is only an optimization. In a run without a `lookahead`, every model is prepared and compiled when it is needed.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
-from oneleader.modelcheck.native.build import Build, Target, build_target
+from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
+from oneleader.modelcheck.base.run import Lookahead, RunContext
+from oneleader.modelcheck.native.build import Build, Target
+from oneleader.modelcheck.semantics.model import Model
 
 T = TypeVar("T")
 
-MAX_RUNNING_BUILDS = 2 * (os.cpu_count() or 1)
-
-
-@dataclass
-class _Scope:
-    cleanup: ExitStack
-    builds: dict[Target, Build] = field(default_factory=dict)
-    results: list[tuple[object, Any]] = field(default_factory=list)  # a list, because models are not hashable
-
-
-_scope: ContextVar[_Scope | None] = ContextVar("_scope", default=None)
-
-# A forked process cannot wait for its parent's compilers.
-os.register_at_fork(after_in_child=lambda: _scope.set(None))
+BUILDS_PER_JOB = 2
 
 
 @contextmanager
-def allow_precompilation() -> Iterator[None]:
-    """Allow `start_build` in the block, and stop the compilers that are still running at its end.
+def allow_precompilation(run: RunContext) -> Iterator[RunContext]:
+    """Yield a context that allows `start_build`, and stop the compilers that are still running at the end.
 
-    A nested block is part of the outer one."""
+    If `run` already allows it, its own block stops them."""
     with ExitStack() as cleanup:
-        if _scope.get() is None:
-            cleanup.callback(_scope.reset, _scope.set(_Scope(cleanup)))
-        yield
+        yield replace(run, lookahead=run.lookahead or Lookahead(cleanup))
 
 
-def can_start_build() -> bool:
-    scope = _scope.get()
-    return scope is not None and sum(not build.poll() for build in scope.builds.values()) < MAX_RUNNING_BUILDS
+def can_start_build(run: RunContext) -> bool:
+    if run.lookahead is None:
+        return False
+    return sum(not build.poll() for build in run.lookahead.builds.values()) < BUILDS_PER_JOB * run.jobs
 
 
-def start_build(target: Target) -> None:
+def start_build(target: Target, run: RunContext) -> None:
     """Start compiling in the background. `finish_build` reports any error."""
-    scope = _scope.get()
-    if scope is not None and target not in scope.builds:
-        scope.builds[target] = scope.cleanup.enter_context(Build(target))
-        scope.builds[target].poll()
+    if run.lookahead is not None and not is_started(target, run):
+        build = run.lookahead.builds[target] = run.lookahead.cleanup.enter_context(Build(target, run))
+        build.poll()
 
 
-def is_started(target: Target) -> bool:
-    scope = _scope.get()
-    return scope is not None and target in scope.builds
+def is_started(target: Target, run: RunContext) -> bool:
+    return run.lookahead is not None and target in run.lookahead.builds
 
 
-def finish_build(target: Target) -> Path:
+def finish_build(target: Target, run: RunContext) -> Path:
     """Return the library of a target, whether or not its build was started.
 
     Raises CompilerNotFoundError or CompilationError.
     """
-    scope = _scope.get()
-    if scope is None or target not in scope.builds:
-        return build_target(target)
-    with scope.builds.pop(target) as build:
-        return build.wait()
+    started = None if run.lookahead is None else run.lookahead.builds.pop(target, None)
+    with started or Build(target, run) as build:
+        return build.wait(run)
 
 
-def prepare(key: object, compute: Callable[[], T]) -> T:
+def prepare(key: object, compute: Callable[[], T], run: RunContext) -> T:
     """Return `compute()`, and save the result for the next `take_prepared` with an equal key."""
-    result = take_prepared(key, compute)
-    if (scope := _scope.get()) is not None:
-        scope.results.append((key, result))
+    result = take_prepared(key, compute, run)
+    if run.lookahead is not None:
+        run.lookahead.results.append((key, result))
     return result
 
 
-def take_prepared(key: object, compute: Callable[[], T]) -> T:
+def take_prepared(key: object, compute: Callable[[], T], run: RunContext) -> T:
     """Return the result that `prepare` saved for `key`, or else `compute()`."""
-    scope = _scope.get()
-    results = [] if scope is None else scope.results
+    results = [] if run.lookahead is None else run.lookahead.results
     for index, (saved_key, _) in enumerate(results):
         if saved_key == key:
             result: T = results.pop(index)[1]
             return result
     return compute()
+
+
+def find_reductions(
+    model: Model, names: frozenset[str], seconds: float, run: RunContext, *, covers: bool = True, is_early: bool = False
+) -> Reductions:
+    """Call `compute_reductions`, unless an equal call with `is_early` has saved its result. Raises like `run.check`."""
+
+    def compute() -> Reductions:
+        reductions = compute_reductions(model, names, seconds, covers=covers, deadline=run.deadline)
+        run.check()  # An analysis that gave up at the deadline must not lead to a search with fewer reductions.
+        return reductions
+
+    run.check()
+    return (prepare if is_early else take_prepared)((model, names, seconds, covers), compute, run)

@@ -5,9 +5,11 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Callable
 from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
+from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, SamplingInfo, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, Words, compile_model, run_cancellable
@@ -40,14 +42,14 @@ class WalkResult:
     way: tuple[Words, ...]
 
 
-def compile_walker(model: Model, reductions: Reductions) -> Explorer:
+def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile an explorer that also supports random walks.
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
     emitted = emit(model, reductions)
     extended = emitted.extend(emit_features(emitted.layout), read_c_source("swarm_weights.c"), read_c_source("walk.c"))
-    explorer = compile_model(extended, QUICKLY_COMPILED)
+    explorer = compile_model(extended, QUICKLY_COMPILED, run)
     library = explorer.core
     library.walks_new.argtypes = [POINTER(_Options)]
     library.walks_new.restype = c_void_p
@@ -105,11 +107,8 @@ def walk(
             watch(Progress(counters.states, 0, counters.depth, counters.bytes))
 
     try:
-        status = Status(
-            run_cancellable(
-                lambda: int(library.walks_run(handle)), lambda: library.walks_cancel(handle), report_progress
-            )
-        )
+        call, cancel = partial(library.walks_run, handle), partial(library.walks_cancel, handle)
+        code = run_cancellable(call, cancel, limits.run, explorer.optimizer, report_progress)
         if library.search_too_large():
             raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
         counters = read_counters()
@@ -130,7 +129,7 @@ def walk(
                 Hit(emitted.checked[counters.property], len(path) - 1 + counters.in_step, path[-1], is_shortest=False)
             )
         outcome = Outcome(
-            status,
+            Status.from_native(code, limits.run),
             counters.states,
             counters.steps,
             tuple(levels),

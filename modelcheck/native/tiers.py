@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native import precompile
 from oneleader.modelcheck.native.build import (
     OPTIMISED,
@@ -61,22 +62,26 @@ def plan_tiers(program: Program, max_level: str = OPTIMISED) -> list[Tier]:
     return tiers
 
 
-def precompile_shared(program: Program) -> None:
+def precompile_shared(program: Program, run: RunContext) -> None:
     """Start compiling the parameterized library of a program."""
-    precompile.start_build(next(tier.target for tier in reversed(plan_tiers(program)) if tier.parameters))
+    tiers = plan_tiers(program, run.max_optimization)
+    precompile.start_build(next(tier.target for tier in reversed(tiers) if tier.parameters), run)
 
 
-def precompile_specialized(program: Program) -> None:
+def precompile_specialized(program: Program, run: RunContext) -> None:
     """Start the first optimized build of a program, unless it is cached. Raises CompilerNotFoundError."""
-    tiers = plan_tiers(program)
-    precompile.start_build(tiers[_first_tier(tiers, expect_long_search=True)].target)
+    tiers = plan_tiers(program, run.max_optimization)
+    precompile.start_build(tiers[_first_tier(tiers, run, expect_long_search=True)].target, run)
 
 
-def load_tiered(tiers: Sequence[Tier], *, expect_long_search: bool = False) -> tuple[ctypes.CDLL, Optimizer]:
+def load_tiered(
+    program: Program, run: RunContext, *, expect_long_search: bool = False
+) -> tuple[ctypes.CDLL, Optimizer]:
     """Load the tier with which a search should start. Raises CompilerNotFoundError or CompilationError."""
-    index = _first_tier(tiers, expect_long_search)
+    tiers = plan_tiers(program, run.max_optimization)
+    index = _first_tier(tiers, run, expect_long_search=expect_long_search)
     first = tiers[index]
-    library = load(precompile.finish_build(first.target), first.parameters)
+    library = load(precompile.finish_build(first.target, run), first.parameters)
     if hasattr(library, "model_code_init"):
         library.model_code_init()
     delay = SPECIALIZE_AFTER_CPU_SECONDS if first.target.level == PRECOMPILED_LEVEL else 0.0
@@ -88,12 +93,12 @@ def load_tiered(tiers: Sequence[Tier], *, expect_long_search: bool = False) -> t
     return library, Optimizer(library, later)
 
 
-def _first_tier(tiers: Sequence[Tier], expect_long_search: bool) -> int:
+def _first_tier(tiers: Sequence[Tier], run: RunContext, *, expect_long_search: bool) -> int:
     """Choose the best tier that is cached or being compiled. A long search starts with an optimized one."""
     for index in range(len(tiers) - 1, 0, -1):
         target = tiers[index].target
         is_required = expect_long_search and target.level == QUICKLY_COMPILED
-        if is_required or precompile.is_started(target) or find_built(target) is not None:
+        if is_required or precompile.is_started(target, run) or find_built(target) is not None:
             return index
     return 0
 

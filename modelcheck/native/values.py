@@ -6,6 +6,7 @@ set is a `uint64_t` with one bit per member. Maps have no C value, and are read 
 
 from __future__ import annotations
 
+import threading
 from itertools import count
 from typing import assert_never
 
@@ -26,7 +27,15 @@ from oneleader.spec.types import (
     is_number,
 )
 
-_fresh = count()
+
+class _NameCounter(threading.local):
+    """Each thread numbers its own identifiers, so that two threads can emit programs at once."""
+
+    def __init__(self) -> None:
+        self.numbers = count()
+
+
+_names = _NameCounter()
 
 
 def c_type(of: Type) -> str:
@@ -39,12 +48,11 @@ def local_name(local: Local) -> str:
 
 def fresh_name(prefix: str) -> str:
     """Return a C identifier that is unique since the last call of `restart_names`."""
-    return f"{prefix}{next(_fresh)}"
+    return f"{prefix}{next(_names.numbers)}"
 
 
 def restart_names() -> None:
-    global _fresh
-    _fresh = count()
+    _names.numbers = count()
 
 
 def emit_none(of: Type) -> str:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
@@ -12,7 +12,6 @@ from oneleader.modelcheck.proof.encode.obligations import (
     Obligation,
     Uses,
 )
-from oneleader.modelcheck.proof.inference.deadline import Deadline, DeadlineExceededError, deadline_after
 from oneleader.modelcheck.proof.size_problem import (
     SizeProblem,
     SizeProof,
@@ -42,10 +41,10 @@ def retry_any_size(
     """
     any_size = covered[0]
     proof = proofs[None]
-    until = deadline_after(GUIDED_TOTAL_TIME_FACTOR * ask.seconds)
+    deadline = time.monotonic() + GUIDED_TOTAL_TIME_FACTOR * ask.seconds
     for item in covered[1:]:
         if not proof.proved and item.size in proofs and proofs[item.size].proved:
-            proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, until)
+            proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, deadline)
     return proof if proof.proved else prove_size(ask, any_size, proof.uses)
 
 
@@ -69,7 +68,7 @@ def _retry_with_minimal_cores(
     proof: SizeProof,
     fixed: SizeProblem,
     known: Mapping[str, Uses],
-    until: Deadline,
+    deadline: float,
 ) -> SizeProof:
     """Retry the open goals for any number of processes with the minimized unsat cores of a fixed size.
 
@@ -82,19 +81,17 @@ def _retry_with_minimal_cores(
     quorum_clauses = {
         core.name for item in size.obligations for core in item.hypotheses if only_denies_quorums(core.formula)
     }
-    with suppress(DeadlineExceededError):
-        for item in size.obligations:
-            for goal, core in known.get(item.name, {}).items():
-                if (item.name, goal) not in refused:
-                    continue
-                cores = _shrink_core(ask, fixed, fixed_obligations[item.name], goal, core)
-                for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
-                    until.check()
-                    given = tuple(name + EVERYWHERE_SUFFIX * (name in quorum_clauses) for name in tried)
-                    if is_proved_from(ask, size, item, goal, given, GUIDED_SECONDS):
-                        uses[item.name][goal] = given
-                        del refused[item.name, goal]
-                        break
+    for item in size.obligations:
+        for goal, core in known.get(item.name, {}).items():
+            if (item.name, goal) not in refused or time.monotonic() > deadline:
+                continue
+            cores = _shrink_core(ask, fixed, fixed_obligations[item.name], goal, core)
+            for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
+                given = tuple(name + EVERYWHERE_SUFFIX if name in quorum_clauses else name for name in tried)
+                if time.monotonic() <= deadline and is_proved_from(ask, size, item, goal, given, GUIDED_SECONDS):
+                    uses[item.name][goal] = given
+                    del refused[item.name, goal]
+                    break
     seen = {item.file.text: item for item in proof.answers}
     return replace(proof, answers=solve_obligations(ask, size, uses, refused, seen), uses=uses)
 

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.discharge import Needs, discharge
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.deadline import Deadline, deadline_after
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import Assumptions, describe_sizes, expand_size, make_proof_setting
-from oneleader.modelcheck.proof.size_problem import SizeProof
+from oneleader.modelcheck.proof.scope import (
+    Assumptions,
+    describe_sizes,
+    expand_size,
+    make_proof_setting,
+    resolve_assumptions,
+)
+from oneleader.modelcheck.proof.size_problem import SizeProof, describe_disjoint_quorums
 from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.proof.statements import describe_claims_under
+from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, Network, Protocol
 
-Tell = Callable[[str], None]
 OVERTIME_SHARE = 0.1
 TRIAL_SECONDS = 2.0
 """The time limit of each query in the first trial of an invariant that was inferred at small sizes. Most of these
@@ -30,7 +39,6 @@ class ProofOptions:
     """The options of a proof.
 
     `search` enables invariant inference, for at most `search_seconds`. `seconds` is the time limit of each query.
-    `is_wrong` is called before the longest phase of inference, and returns whether a counterexample makes it pointless.
     """
 
     sizes: tuple[int | None, ...] = (3, 4, 5, None)
@@ -38,19 +46,17 @@ class ProofOptions:
     faults: tuple[Fault, ...] | None = None
     search: bool = True
     seconds: float = 10.0
-    processes: int = 2
     search_seconds: float = 600.0
-    is_wrong: Callable[[], bool] = lambda: False
-    search_deadline: Deadline | None = None
-    """The end of all searches together. By default, it is `search_seconds` after `prove` is called."""
+    search_deadline: float = math.inf
+    """The value of `time.monotonic()` at which all searches end. `start_clock` sets it."""
 
-    @property
-    def until(self) -> Deadline:
-        return self.search_deadline or deadline_after(self.search_seconds)
+    def start_clock(self) -> ProofOptions:
+        """Return options whose searches end `search_seconds` from now, unless they already have an earlier end."""
+        return replace(self, search_deadline=min(self.search_deadline, time.monotonic() + self.search_seconds))
 
     @property
     def overtime_seconds(self) -> float:
-        """The time after `until` in which a failed proof may still be explained."""
+        """The time after `search_deadline` in which a failed proof may still be explained."""
         return OVERTIME_SHARE * self.search_seconds
 
 
@@ -59,6 +65,8 @@ class Attempts:
     """The attempts to prove one group of properties under `assumptions`.
 
     Attributes:
+        known: The names of the clauses that were sufficient for the properties stated under all faults.
+        own: The proof from the spec's own clauses, if they have been tried.
         best: The latest of the proofs that cover the most sizes.
         unfinished: The best intermediate result, which is reported if the time runs out during a proof.
         explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
@@ -66,9 +74,10 @@ class Attempts:
     """
 
     protocol: Protocol
-    wanted: ProofOptions
+    options: ProofOptions
     assumptions: Assumptions
-    notify: Tell
+    known: tuple[str, ...] = ()
+    own: Proof | None = None
     best: Proof | None = None
     unfinished: Proof | None = None
     explain_failure: Callable[[], ProposedInvariant] | None = None
@@ -79,8 +88,8 @@ class Attempts:
         """Whether no other invariant could do better."""
         return self.best is not None and all(size.proved or size.refused for size in self.best.sizes)
 
-    def prove(self, invariant: ProposedInvariant, assumptions: Assumptions, seconds: float) -> Proof:
-        """Append an invariant to the spec and discharge its obligations, with `seconds` for each query.
+    def prove(self, invariant: ProposedInvariant, assumptions: Assumptions, run: RunContext) -> Proof:
+        """Append an invariant to the spec and discharge its obligations.
 
         The `assumptions` may have a weaker network than the requested one.
 
@@ -89,28 +98,23 @@ class Attempts:
         """
         extended = append_clauses(self.protocol, invariant.declarations)
         clauses = invariant.clauses
-        limited = replace(self.wanted, seconds=seconds)
-        solved = {size.size: size for size in list_unfinished_sizes(extended, self.wanted, assumptions)}
+        solved = {size.size: size for size in list_unfinished_sizes(extended, self.options, assumptions)}
 
-        def make_proof(sizes: tuple[SizeProof, ...]) -> Proof:
-            network, faults, without = assumptions.network, assumptions.faults, assumptions.without
-            found = invariant.declarations
-            unproved = list_open_goals(sizes)
-            return Proof(
-                self.protocol, extended, clauses, found, sizes, z3_version(), network, faults, unproved, without
-            )
+        def conclude(sizes: tuple[SizeProof, ...]) -> Proof:
+            proof = make_proof(extended, clauses, sizes, assumptions)
+            return replace(proof, original=self.protocol, found=invariant.declarations)
 
         def record(size: SizeProof) -> None:
             solved[size.size] = size
-            self.unfinished = self._choose_better(self.unfinished, make_proof(tuple(solved.values())))
+            self.unfinished = self._choose_better(self.unfinished, conclude(tuple(solved.values())))
 
-        sizes = discharge_sizes(extended, clauses, limited, assumptions, self.notify, invariant.needs, record)
+        sizes = discharge_sizes(extended, clauses, self.options, assumptions, run, invariant.needs, record)
         # A search that knows what each goal needs has already added these lemmas.
         if invariant.needs is None and (lemmas := select_lemmas(sizes)):
-            self.notify(f"adding {', '.join(lemmas)} to the invariant")
+            run.report(f"adding {', '.join(lemmas)} to the invariant")
             clauses = (*clauses, *lemmas)
-            sizes = discharge_sizes(extended, clauses, limited, assumptions, self.notify)
-        proof = make_proof(sizes)
+            sizes = discharge_sizes(extended, clauses, self.options, assumptions, run)
+        proof = conclude(sizes)
         self.best = self._choose_better(self.best, proof)
         return proof
 
@@ -120,11 +124,55 @@ class Attempts:
             return earlier
         return latest if earlier is None else max(latest, earlier, key=count_proved_sizes)
 
-    def report_limit(self, description: str) -> None:
+    def report_limit(self, description: str, run: RunContext) -> None:
         """Record that a search leaves out part of the spec."""
         if description not in self.limits:
             self.limits.append(description)
-            self.notify(description)
+            run.report(description)
+
+
+def make_proof(
+    protocol: Protocol,
+    clauses: Sequence[str],
+    sizes: tuple[SizeProof, ...],
+    assumptions: Assumptions,
+    *,
+    has_solver: bool = True,
+) -> Proof:
+    """Return the proof of a spec whose invariant consists of its own `clauses`."""
+    return Proof(
+        original=protocol,
+        protocol=protocol,
+        clauses=tuple(clauses),
+        found=(),
+        sizes=sizes,
+        solver=z3_version() if has_solver else "",
+        network=assumptions.network,
+        faults=assumptions.faults,
+        unproved=list_open_goals(sizes),
+        without=assumptions.without,
+    )
+
+
+def make_unattempted_proof(protocol: Protocol, options: ProofOptions) -> Proof:
+    """Return a proof for which no solver was run. It records only the sizes that have disjoint quorums."""
+    assumptions = resolve_assumptions(protocol, options.network, options.faults)
+    settings = {size: make_setting(protocol, size, assumptions) for size in options.sizes}
+    sizes = tuple(
+        SizeProof(size, describe_sizes(setting), (), reason)
+        for size, setting in settings.items()
+        if (reason := describe_disjoint_quorums(setting))
+    )
+    first = make_proof(protocol, (), sizes, assumptions, has_solver=False)
+    others = list_restricted_groups(protocol, assumptions)
+    return replace(first, beside=tuple(replace(first, sizes=(), without=group.without) for group in others))
+
+
+def list_restricted_groups(protocol: Protocol, assumptions: Assumptions) -> list[Assumptions]:
+    """Return the assumptions of each group of safety properties that excludes some faults."""
+    excluded = filter(None, group_by_excluded_faults(protocol, assumptions.faults))
+    groups = (replace(assumptions, without=without) for without in excluded)
+    return [group for group in groups if describe_claims_under(protocol, group)]
 
 
 def count_proved_sizes(proof: Proof) -> int:
@@ -143,20 +191,20 @@ def make_setting(protocol: Protocol, size: int | None, assumptions: Assumptions)
 def discharge_sizes(
     protocol: Protocol,
     clauses: Sequence[str],
-    wanted: ProofOptions,
+    options: ProofOptions,
     assumptions: Assumptions,
-    notify: Tell,
+    run: RunContext,
     needs: Needs | None = None,
     on_solved: Callable[[SizeProof], None] = lambda _: None,
 ) -> tuple[SizeProof, ...]:
     """Solve the obligations of the named clauses for each requested size."""
-    settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
-    return discharge(settings, tuple(clauses), wanted.seconds, wanted.processes, notify, needs, (), on_solved)
+    settings = {size: make_setting(protocol, size, assumptions) for size in options.sizes}
+    return discharge(settings, tuple(clauses), options.seconds, run, needs=needs, on_solved=on_solved)
 
 
-def list_unfinished_sizes(protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions) -> tuple[SizeProof, ...]:
+def list_unfinished_sizes(protocol: Protocol, options: ProofOptions, assumptions: Assumptions) -> tuple[SizeProof, ...]:
     """Return the result that each requested size has if the time runs out before it is solved."""
-    settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
+    settings = {size: make_setting(protocol, size, assumptions) for size in options.sizes}
     reason = "not finished: the search for an invariant ran out of time"
     return tuple(SizeProof(size, describe_sizes(setting), (), reason) for size, setting in settings.items())
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
 
 MAX_INLINED_USES = 3
@@ -40,7 +41,8 @@ class _Layer:
 class CircuitSolver:
     """An incremental SAT solver whose variables may be gates. Creating it raises MissingSolverError."""
 
-    def __init__(self) -> None:
+    def __init__(self, run: RunContext = DEFAULT_RUN) -> None:
+        self._run = run
         self._solver = create_sat_solver((), "cadical153")
         self._inputs: dict[int, Sequence[int]] = {}
         self._uses: Counter[int] = Counter()
@@ -72,7 +74,7 @@ class CircuitSolver:
     def find_core(self, assumptions: Sequence[int]) -> set[int] | None:
         """Return an unsat core of `assumptions`, or None if they are satisfiable."""
         self._encode(assumptions)
-        return None if is_satisfiable(self._solver, assumptions) else set(self._solver.get_core() or ())
+        return None if is_satisfiable(self._solver, assumptions, self._run) else set(self._solver.get_core() or ())
 
     def read_model(self, variable_count: int) -> NDArray[np.bool_]:
         """Return the model of the last satisfiable query, indexed by variable."""

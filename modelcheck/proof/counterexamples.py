@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import build_invariant, build_obligations, list_state_goals
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.deadline import (
-    Deadline,
-    DeadlineExceededError,
-    deadline_after,
-    enforce_deadline,
-)
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
-from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import (
@@ -26,7 +22,6 @@ from oneleader.modelcheck.proof.scope import (
     find_singleton_kinds,
     resolve_assumptions,
 )
-from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
@@ -92,62 +87,57 @@ class ProofFailure:
     """The number of processes of each type with which a check found the violation."""
 
 
-def explain_failed_proof(proof: Proof, wanted: ProofOptions, notify: Callable[[str], None]) -> ProofFailure | None:
-    """Return the best explanation for a failed proof that is found within the time limit."""
-    deadline = _counterexample_deadline(proof, wanted)
-    with suppress(DeadlineExceededError), enforce_deadline(deadline):
+class FailedProof:
+    """An incomplete proof, and the ways to explain it. The searches for a violation end at `deadline`."""
+
+    def __init__(self, proof: Proof, options: ProofOptions) -> None:
+        self._proof = proof
+        self._options = options
+        self._check_seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, options.search_seconds)
         # The proof may assume a weaker network, on which a violation would not refute the spec.
-        requested = replace(proof, network=resolve_assumptions(proof.original, wanted.network, wanted.faults).network)
-        seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, wanted.search_seconds)
-        if violation := _find_violation(requested, wanted.sizes, seconds, notify):
-            return violation
-    extended = Deadline(max(deadline.at + wanted.overtime_seconds, deadline_after(MIN_CTI_SECONDS).at))
-    with suppress(DeadlineExceededError), enforce_deadline(extended):
-        return _find_cti(proof)
-    return None
+        network = resolve_assumptions(proof.original, options.network, options.faults).network
+        self._requested = replace(proof, network=network)
+        sizes = [size for part in proof.parts for size in part.sizes]
+        self.open_fixed_size = next((size.size for size in sizes if not size.proved and size.size is not None), None)
+        now = time.monotonic()
+        self.deadline = options.start_clock().search_deadline if options.search else now + options.search_seconds
+        if all(size.proved or size.is_unsupported for size in sizes):
+            # No obligation failed, so nothing suggests that the spec is wrong.
+            self.deadline = min(self.deadline, now + UNSUPPORTED_SECONDS)
+
+    def extend_deadline(self) -> float:
+        """Return the deadline for drawing a counterexample to induction."""
+        return max(self.deadline + self._options.overtime_seconds, time.monotonic() + MIN_CTI_SECONDS)
+
+    def run_checks(self, run: RunContext) -> ProofFailure | Reason:
+        violation = explore_requested_sizes(self._requested, self._options.sizes, self._check_seconds, run)
+        return violation or Reason.INCONCLUSIVE
+
+    def run_larger_checks(self, run: RunContext) -> ProofFailure | Reason:
+        return explore_larger_checks(self._requested, self._options, self._check_seconds, run) or Reason.INCONCLUSIVE
+
+    def run_bounded_search(self, run: RunContext) -> ProofFailure | Reason:
+        return _run_bounded_search(self._requested, self.open_fixed_size, run) or Reason.INCONCLUSIVE
+
+    def find_cti(self, run: RunContext) -> ProofFailure | Reason:
+        """Return a counterexample to induction for some fixed size, if there is one."""
+        return next(filter(None, (_find_cti(part, run) for part in self._proof.parts)), Reason.INCONCLUSIVE)
 
 
-def _counterexample_deadline(proof: Proof, wanted: ProofOptions) -> Deadline:
-    """Return the time at which to stop looking for a counterexample after a proof has failed."""
-    deadline = wanted.until if wanted.search else deadline_after(wanted.search_seconds)
-    sizes = [size for part in proof.parts for size in part.sizes]
-    if all(size.proved or size.refused.startswith(NOT_COVERED) for size in sizes):
-        # No obligation failed, so nothing suggests that the spec is wrong.
-        return Deadline(min(deadline.at, deadline_after(UNSUPPORTED_SECONDS).at))
-    return deadline
-
-
-def _find_violation(
-    proof: Proof, requested_sizes: Sequence[int | None], seconds: float, notify: Callable[[str], None]
-) -> ProofFailure | None:
-    """Try the spec's checks, then larger checks, then bounded model checking."""
-    notify("the proof is incomplete; running the spec's checks to look for a violation")
-    return (
-        explore_requested_sizes(proof, requested_sizes, seconds)
-        or explore_larger_checks(proof, requested_sizes, seconds, notify)
-        or _run_bounded_search(proof, notify)
-    )
-
-
-def explore_larger_checks(
-    proof: Proof, asked: Sequence[int | None], seconds: float, notify: Callable[[str], None]
-) -> ProofFailure | None:
+def explore_larger_checks(proof: Proof, options: ProofOptions, seconds: float, run: RunContext) -> ProofFailure | None:
     """Run the spec's checks with one more process each, and return the first violation."""
-    larger = list_larger_checks(proof.original, asked)
-    if not larger:
-        return None
-    notify("running the spec's checks with one more process")
+    larger = list_larger_checks(proof.original, options.sizes)
     # Together they take no longer than one original check.
-    return explore_requested_sizes(proof, asked, seconds / len(larger), larger)
+    return explore_requested_sizes(proof, options.sizes, seconds / len(larger), run, larger) if larger else None
 
 
-def list_larger_checks(protocol: Protocol, asked: Sequence[int | None]) -> list[Check]:
+def list_larger_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
     """Return the spec's checks with one more process each, up to the largest requested size.
 
     A violation with 4 nodes is irrelevant to a user who asks about 3.
     """
     larger = [enlarge_check(protocol, check) for check in protocol.checks]
-    largest = MAX_SIZE if None in asked else max(size for size in asked if size is not None)
+    largest = MAX_SIZE if None in requested else max(size for size in requested if size is not None)
     return [check for check in larger if all(max(row.sizes[0]) <= largest for row in check.rows)]
 
 
@@ -193,23 +183,24 @@ def explore_requested_sizes(
     proof: Proof,
     requested: Sequence[int | None],
     seconds: float,
+    run: RunContext,
     checks: Sequence[Check] | None = None,
-    seen: Callable[[Verdict], None] = lambda _: None,
+    on_verdict: Callable[[Verdict], None] = lambda _: None,
 ) -> ProofFailure | None:
     """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
 
     A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
     """
     if None in requested:
-        return explore_checks(proof, seconds, checks, seen)
+        return explore_checks(proof, seconds, run, checks, on_verdict)
     sizes = tuple(
         tuple(n or 0 for n in expand_size(proof.original, size)) for size in sorted(n or 0 for n in requested)
     )
     for check in proof.original.checks if checks is None else checks:
-        violation = explore_checks(proof, seconds, [check], seen)
+        violation = explore_checks(proof, seconds, run, [check], on_verdict)
         if violation is not None and violation.sizes not in sizes:
             resized = replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=sizes) for row in check.rows)))
-            violation = explore_checks(proof, seconds, [resized])
+            violation = explore_checks(proof, seconds, run, [resized])
         if violation is not None:
             return violation
     return None
@@ -218,25 +209,25 @@ def explore_requested_sizes(
 def explore_checks(
     proof: Proof,
     seconds: float,
+    run: RunContext = DEFAULT_RUN,
     checks: Sequence[Check] | None = None,
-    seen: Callable[[Verdict], None] = lambda _: None,
+    on_verdict: Callable[[Verdict], None] = lambda _: None,
     only: frozenset[str] | None = None,
 ) -> ProofFailure | None:
     """Run `checks` (by default the spec's own) and return the first violation.
 
-    Each verdict is passed to `seen`. If `only` is given, it names the properties to check.
+    Each verdict is passed to `on_verdict`. If `only` is given, it names the properties to check.
+    Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.base.outcome import Limits
-    from oneleader.modelcheck.search.checks import Options
+    from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
-    from oneleader.modelcheck.search.resume import run_resumable_check
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
-    options = Options(
-        Limits(seconds=seconds), network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver()
-    )
+    limits = Limits(threads=run.jobs, seconds=seconds, run=run.quiet())
+    options = Options(limits, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original
         if proof.network == protocol.network and any(row.kept for row in check.rows):
@@ -244,32 +235,27 @@ def explore_checks(
             safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
             protocol = replace(protocol, properties=safety)
         try:
-            verdict = run_resumable_check(protocol, check, options)
+            verdict = run_check(protocol, check, options)
         except (EngineUnavailableError, SpecError):
             return None
-        seen(verdict)
+        on_verdict(verdict)
+        verdict.raise_if_interrupted()
         for exploration in verdict.explorations:
-            if exploration.is_interrupted:
-                raise KeyboardInterrupt  # An interrupted search returns a partial result instead of raising.
             if exploration.answer is Answer.VIOLATED:
                 violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)
                 return ProofFailure(exploration.trace, verdict.reason, True, violated, sizes=exploration.model.sizes)
+        run.check()
     return None
 
 
-def _run_bounded_search(proof: Proof, notify: Callable[[str], None]) -> ProofFailure | None:
+def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> ProofFailure | None:
     from oneleader.modelcheck.proof.bmc import search as bounded
 
-    unproved = (size.size for part in proof.parts for size in part.sizes if not size.proved)
-    fixed = next((size for size in unproved if size is not None), None)
-    if fixed is None:
-        return None
-    notify(f"searching for a violation within {BMC_DEPTH} steps, with unbounded numbers")
     for part in proof.parts:
-        setting = replace(part, protocol=proof.original).setting(fixed)
+        setting = replace(part, protocol=proof.original).setting(size)
         only = frozenset(claim.name for claim in list_state_goals(setting)) if part.without else None
         try:
-            outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, BMC_SECONDS), only)
+            outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, BMC_SECONDS, run=run), only)
         except (UnprovableError, ValueError):
             continue
         if outcome.ended is bounded.BmcStatus.INTERRUPTED:
@@ -281,12 +267,7 @@ def _run_bounded_search(proof: Proof, notify: Callable[[str], None]) -> ProofFai
     return None
 
 
-def _find_cti(proof: Proof) -> ProofFailure | None:
-    """Return a counterexample to induction for some fixed size, if there is one."""
-    return next((failure for part in proof.parts if (failure := _find_cti_in_part(part))), None)
-
-
-def _find_cti_in_part(proof: Proof) -> ProofFailure | None:
+def _find_cti(proof: Proof, run: RunContext) -> ProofFailure | None:
     from oneleader.modelcheck.proof.bmc.counterexample import DecodeError, find_induction_counterexample
 
     for size in proof.sizes:
@@ -301,7 +282,7 @@ def _find_cti_in_part(proof: Proof) -> ProofFailure | None:
         for obligation in build_obligations(setting, invariant):
             if obligation.name in failed and MINORITY_CANNOT_ELECT not in obligation.name:
                 try:
-                    cti = find_induction_counterexample(setting, obligation, invariant, properties)
+                    cti = find_induction_counterexample(setting, obligation, invariant, properties, run=run)
                 except DecodeError:
                     continue
                 if cti is not None:

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.encode.obligations import (
@@ -38,7 +39,6 @@ from oneleader.modelcheck.proof.solvers import (
 )
 from oneleader.spec.protocol import Constant
 
-Tell = Callable[[str], None]
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
 """The clauses that are probably sufficient, by step name and goal. The step name is empty for a goal about states."""
 
@@ -47,8 +47,8 @@ def discharge(
     settings: Mapping[int | None, Setting],
     clauses: tuple[str, ...],
     seconds: float,
-    processes: int,
-    notify: Tell,
+    run: RunContext,
+    *,
     needs: Needs | None = None,
     earlier: Iterable[SizeProof] = (),
     on_solved: Callable[[SizeProof], None] = lambda _: None,
@@ -59,8 +59,7 @@ def discharge(
         settings: The setting for each size, where None means any number of processes.
         clauses: The names of the properties that form the invariant.
         seconds: The time limit of each query.
-        processes: The number of solver threads.
-        notify: Receives progress messages.
+        run: The run that provides the solver threads.
         needs: Hints from invariant inference about the clauses that each goal needs.
         earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
         on_solved: Receives the result of each size, so that a caller can keep it if the others are interrupted.
@@ -70,14 +69,17 @@ def discharge(
     """
     complete = {proof.size: proof for proof in earlier if proof.proved}
     size_problems = [SizeProblem(size, setting, clauses, complete.get(size)) for size, setting in settings.items()]
-    refusals = {size_problem.size: size_problem.refusal() for size_problem in size_problems}
+    refusals = {}
+    for size_problem in size_problems:
+        run.check()
+        refusals[size_problem.size] = size_problem.refusal()
     covered = sorted(
         (size_problem for size_problem in size_problems if not refusals[size_problem.size]),
         key=lambda size_problem: size_problem.size is not None,
     )
     proofs: dict[int | None, SizeProof] = {}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
-    with open_z3_pool(processes) as pool:
+    with open_z3_pool(run) as pool:
         ask = SolverQueue(pool, seconds)
         ask_briefly = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))
         for size_problem in covered if needs is None else sorted(covered, key=lambda problem: problem.size is None):
@@ -96,14 +98,14 @@ def discharge(
             for name, goal_uses in proof.uses.items():
                 uses[name] = {**goal_uses, **uses[name]}
             on_solved(proof)
-            notify(_describe_progress(size_problem, proof))
+            run.report(_describe_progress(size_problem, proof))
         if covered[1:] and None in proofs and not proofs[None].proved and not find_refuted_goals(proofs):
-            notify(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
+            run.report(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
             proofs[None] = retry_any_size(ask, covered, proofs)
-            notify(_describe_progress(covered[0], proofs[None]))
+            run.report(_describe_progress(covered[0], proofs[None]))
     for size_problem in size_problems:
         if refusals[size_problem.size]:
-            notify(f"{describe_sizes(size_problem.setting)}: {refusals[size_problem.size]}")
+            run.report(f"{describe_sizes(size_problem.setting)}: {refusals[size_problem.size]}")
             proofs[size_problem.size] = SizeProof(
                 size_problem.size, describe_sizes(size_problem.setting), (), refusals[size_problem.size]
             )

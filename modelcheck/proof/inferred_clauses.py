@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from oneleader.modelcheck.proof.discharge import Needs
 from oneleader.modelcheck.proof.inference.clause_source import InvariantPart
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
 from oneleader.modelcheck.proof.inference.search import Invariant
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import FaultKind, Protocol
-from oneleader.spec.source import Source
+from oneleader.spec.source import Source, Span
 from oneleader.spec.typecheck import check
 
+USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
 INFERRED_HEADING = "# An inductive invariant, found by `oneleader prove`."
 
 
@@ -60,3 +64,21 @@ def append_clauses(protocol: Protocol, words: tuple[ClauseDeclaration, ...]) -> 
 def format_clause_prefix(protocol: Protocol, heading: str) -> str:
     """Return the spec's text followed by the heading for appended clauses."""
     return protocol.source.text.rstrip("\n") + f"\n\n{heading}\n"
+
+
+def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
+    """Append user-written clauses to the spec. Raises SpecError with locations in the user's file."""
+    prefix = format_clause_prefix(protocol, USER_CLAUSES_HEADING)
+    try:
+        return check(Source(protocol.source.name, prefix + clauses.text))[0]
+    except SpecError as problem:
+        lines = prefix.count("\n")
+        inside = [diagnostic for diagnostic in problem.diagnostics if diagnostic.span.line > lines]
+        if not inside:
+            raise
+        moved = (replace(diagnostic, span=_shift_span_up(diagnostic.span, lines)) for diagnostic in inside)
+        raise SpecError(clauses, tuple(moved)) from None
+
+
+def _shift_span_up(span: Span, lines: int) -> Span:
+    return replace(span, line=span.line - lines, end_line=span.end_line - lines)

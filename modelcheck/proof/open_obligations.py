@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, render_obligation
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
@@ -29,7 +30,7 @@ def _is_implication(obligation: str) -> bool:
     return obligation.startswith(IMPLIED_PREFIX) and obligation != IMPLIED_PREFIX + MINORITY_CANNOT_ELECT
 
 
-def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, processes: int) -> bool | None:
+def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> bool | None:
     """Predict `only_implications_fail` for a fixed size, or return None if the solver gives no answer at once.
 
     This takes half the time of a proof, because it neither computes unsat cores nor confirms them.
@@ -39,10 +40,10 @@ def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, 
     cache: dict[object, str] = {}
     try:
         obligations = [item for item in build_size_obligations(setting, clauses) if not _is_implication(item.name)]
-        with open_z3_pool(processes) as pool:
+        with open_z3_pool(run) as pool:
             ask = SolverQueue(pool, seconds)
             futures = [ask(render_obligation(setting, item, {}, cache), reuses_context=True) for item in obligations]
-            answers = {answer for future in futures for answer, _ in future.result()[0]}
+            answers = {answer for future in futures for answer, _ in ask.wait(future)[0]}
     except UnprovableError:
         return None
     return {UNSAT: True, "sat": False}.get(combine_answers(answers))

@@ -3,37 +3,35 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from functools import partial
 from typing import Any, TypeVar
 
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
-from oneleader.modelcheck.checkpoint.result_cache import always, map_cached
-
-WORKER_PROCESSES = 2
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
 
 _worker_function: Callable[[Any], Any]
 """The function that this worker process maps. It is inherited in the fork, so it need not be picklable."""
-_is_on_a_cluster = False
 
-Given = TypeVar("Given")
-Found = TypeVar("Found")
+ItemT = TypeVar("ItemT")
+ResultT = TypeVar("ResultT")
 
 
 def map_forked(
-    work: Callable[[Given], Found],
-    of: Sequence[Given],
-    about: object = None,
-    is_final: Callable[[Found], bool] = always,
-) -> list[Found]:
-    """Apply `work` to each item of `of` in forked processes, and return the results in order.
+    work: Callable[[ItemT], ResultT],
+    items: Sequence[ItemT],
+    run: RunContext,
+    key: object = None,
+    is_final: Callable[[ResultT], bool] = always,
+) -> list[ResultT]:
+    """Apply `work` to each item in up to `run.jobs` forked processes, and return the results in order.
 
-    If `about` is given, the results that satisfy `is_final` are cached under that key and the item.
+    If `key` is given, the results that satisfy `is_final` are cached under that key and the item.
     """
-    with process_pool(WORKER_PROCESSES, _set_worker_function, (work,)) as pool:
-        if about is None:
-            return list(pool.map(_call_worker_function, of))
-        return list(map_cached(about, of, lambda remaining: pool.map(_call_worker_function, remaining), is_final))
+    cache = NO_CACHE if key is None else run.cache
+    with process_pool(max(min(run.jobs, len(items)), 1), _set_worker_function, (work,), run=run) as pool:
+        return list(cache.map(key, items, partial(pool.map, _call_worker_function), is_final))
 
 
 def _set_worker_function(work: Callable[[Any], Any]) -> None:
@@ -45,35 +43,20 @@ def _call_worker_function(item: Any) -> Any:
     return _worker_function(item)
 
 
-@contextmanager
-def use_cluster() -> Iterator[None]:
-    """Send distributable work to the connected cluster within this context.
+def map_distributed(
+    work: Callable[[ItemT], ResultT], items: Sequence[ItemT], run: RunContext, key: object
+) -> list[ResultT]:
+    """Call `map_forked`, or its equivalent on the cluster if the run has one.
 
     A task that is lost repeatedly raises BrokenProcessPool.
-    """
-    global _is_on_a_cluster
-    _is_on_a_cluster = True
-    try:
-        yield
-    finally:
-        _is_on_a_cluster = False
-
-
-def is_on_a_cluster() -> bool:
-    return _is_on_a_cluster
-
-
-def map_distributed(work: Callable[[Given], Found], of: Sequence[Given], about: object = None) -> list[Found]:
-    """Apply `work` to each item on the cluster if one is in use, and otherwise in forked processes.
 
     The work must not contain formulas: they are compared by identity, and their variables are numbered by a counter
     that is local to the process that created them.
     """
-    if not _is_on_a_cluster:
-        return map_forked(work, of, about)
+    if not run.is_on_cluster:
+        return map_forked(work, items, run, key)
 
-    def map_remotely(remaining: Sequence[Given]) -> Iterator[Found]:
-        futures = [submit_to_cluster(work, item) for item in remaining]
-        return (item.result() for item in futures)
+    def map_remotely(remaining: Sequence[ItemT]) -> Iterator[ResultT]:
+        return map(run.wait, [submit_to_cluster(work, item) for item in remaining])
 
-    return list(map_remotely(of) if about is None else map_cached(about, of, map_remotely))
+    return list(run.cache.map(key, items, map_remotely))

@@ -1,78 +1,253 @@
-"""Prove a protocol's safety properties by induction, for several sizes.
+"""What `prove` tries, in what order, and why it stops.
 
-This module drives the prover. It infers an invariant if the spec's own is insufficient, appends it to the spec's text,
-and discharges the obligations that are generated from that text.
+`prove_or_refute` follows `STRATEGIES`, which alternate between looking for a counterexample and for a proof. The proof
+of each group of properties follows `_plan_induction`, and a failed proof is explained by `EXPLANATIONS`. In each table,
+the first strategy that has a result ends the work.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable
-from contextlib import suppress
-from dataclasses import replace
-from itertools import chain
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
 
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
+from oneleader.modelcheck.proof import counterexamples, own_clauses
 from oneleader.modelcheck.proof.attempts import (
-    TRIAL_SECONDS,
     Attempts,
-    Tell,
     count_proved_sizes,
-    discharge_sizes,
-    is_best_possible,
-    list_open_goals,
-    list_unfinished_sizes,
-    make_setting,
+    list_restricted_groups,
+    make_unattempted_proof,
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inference.deadline import (
-    DeadlineExceededError,
-    enforce_deadline,
-)
-from oneleader.modelcheck.proof.inference.printing.declarations import (
-    ClauseDeclaration,
-)
-from oneleader.modelcheck.proof.inferred_clauses import append_clauses, format_clause_prefix
-from oneleader.modelcheck.proof.open_obligations import (
-    guess_inductive,
-    list_open_obligations,
-    only_implications_fail,
-)
+from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.recovery.extend import add_recovery
+from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import (
-    Assumptions,
-    describe_sizes,
-    resolve_assumptions,
+from oneleader.modelcheck.proof.scope import resolve_assumptions
+from oneleader.modelcheck.proof.searches import plan_searches
+from oneleader.modelcheck.proof.solvers import require_solvers, z3_version
+from oneleader.modelcheck.proof.statements import format_fault_kinds
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
+from oneleader.modelcheck.proof.suggestions import suggest_clauses
+from oneleader.modelcheck.search.verdict import Verdict
+from oneleader.spec.protocol import Check, Protocol
+
+Conclusion = tuple[Proof, ProofFailure | None]
+"""A proof, which may be incomplete, and a counterexample or other reason why it is."""
+
+
+@dataclass
+class ProofTask:
+    """A spec to prove or refute, and what the strategies have found so far.
+
+    Attributes:
+        original: The spec as the user wrote it.
+        protocol: The spec with the user's additional clauses.
+        use_stored: Whether to try stored invariants, and to store the one that is found.
+        verdicts: The verdicts of the spec's checks.
+        stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
+        partial_proofs: The proofs from stored invariants that leave a size open.
+    """
+
+    original: Protocol
+    protocol: Protocol
+    options: ProofOptions
+    use_stored: bool
+    verdicts: list[Verdict] = field(default_factory=list)
+    stored_proof: Proof | None = None
+    partial_proofs: list[Proof] = field(default_factory=list)
+
+
+# Proving or refuting a spec ------------------------------------------------------------------------------------------
+
+
+def _run_first_check(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+    """Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof."""
+    return _refute(task, task.protocol, task.protocol.checks[:1], run)
+
+
+def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+    require_solvers()
+    previous = load_previous_invariant(task.protocol) if _may_reuse(task, run) else ()
+    proof = own_clauses.prove_from_stored(task.protocol, task.options, run, previous, task.partial_proofs.append)
+    if proof is None:
+        return Reason.INCONCLUSIVE
+    task.stored_proof = add_recovery(proof, task.options, run)
+    # The answer must not depend on an earlier run, so its invariant replaces only the search.
+    if proof.found == previous or _needs_more_checks(task.stored_proof, task.verdicts):
+        return Reason.INCONCLUSIVE
+    return task.stored_proof, None
+
+
+def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+    """Clauses about messages disable reductions, so these larger checks run without the user's clauses."""
+    return _refute(task, task.original, task.original.checks[1:], run)
+
+
+def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
+    """Prove the spec and then its recovery, or else explain why the proof is incomplete."""
+    protocol, options = task.protocol, task.options
+    if task.stored_proof is not None:
+        return task.stored_proof, None
+    violations: list[ProofFailure] = []
+
+    def is_refuted(limited: RunContext) -> bool:
+        unattempted, seconds = make_unattempted_proof(protocol, options), counterexamples.PREFLIGHT_CHECK_SECONDS
+        violations.extend(filter(None, [counterexamples.explore_larger_checks(unattempted, options, seconds, limited)]))
+        return bool(violations)
+
+    require_solvers()
+    proof = prove(protocol, options, run, is_refuted)
+    if proof.was_out_of_time:
+        proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
+    if proof.proved:
+        proof = add_recovery(proof, options, run)
+        if _may_reuse(task, run) and proof.found:
+            save_invariant(protocol, format_clauses(proof.found))
+        return proof, None
+    if violations:
+        return proof, violations[0]
+    failure = explain_failed_proof(proof, options, run)
+    if failure is not None:
+        failure = replace(failure, suggestion=suggest_clauses(failure, options, run))
+    is_final = proof.was_out_of_time or (failure is not None and failure.is_real)
+    return proof if is_final else add_recovery(proof, options, run), failure
+
+
+def _after_half_the_search_time(task: ProofTask) -> float:
+    return time.monotonic() + task.options.search_seconds / 2
+
+
+STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
+    Strategy(
+        "model-checking the spec first",
+        _run_first_check,
+        applies=lambda task: task.options.search,
+        deadline=_after_half_the_search_time,
+    ),
+    Strategy(
+        "looking for a stored invariant",
+        _try_stored_invariants,
+        applies=lambda task: task.options.search and task.use_stored,
+    ),
+    Strategy(
+        "running the spec's other checks",
+        _run_other_checks,
+        applies=lambda task: task.options.search and len(task.original.checks) > 1,
+        deadline=_after_half_the_search_time,
+    ),
+    Strategy("proving the safety properties", _prove_by_induction),
 )
-from oneleader.modelcheck.proof.searches import GRACE_SECONDS, plan_searches
-from oneleader.modelcheck.proof.size_problem import SizeProof, describe_disjoint_quorums, is_hopeless
-from oneleader.modelcheck.proof.solvers import z3_version
-from oneleader.modelcheck.proof.statements import (
-    describe_claims_under,
-    extract_claim_names,
-    format_fault_kinds,
-)
-from oneleader.modelcheck.proof.stored_invariants import is_unedited_template, list_stored_invariants
-from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
-from oneleader.spec.source import Source, Span
-from oneleader.spec.typecheck import check
-
-FALLBACK_SECONDS = 0.5
-"""The minimum time for trying the spec's own clauses after the search has run out of time."""
-USER_CLAUSES_HEADING = "# Clauses of an invariant, given by hand."
 
 
-def prove(protocol: Protocol, wanted: ProofOptions, notify: Tell) -> Proof:
-    """Prove the safety properties of `protocol`.
+def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
+    """Decide a spec's safety properties as far as the time limits allow. Raises like `prove`."""
+    conclusion = run_strategies(STRATEGIES, task, run)
+    if isinstance(conclusion, Reason):  # The last strategy has a result unless the whole run is out of time.
+        raise OutOfTimeError
+    return conclusion
+
+
+def _refute(task: ProofTask, protocol: Protocol, checks: Sequence[Check], run: RunContext) -> Conclusion | Reason:
+    options = task.options
+    seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, options.search_seconds)
+    violation = counterexamples.explore_requested_sizes(
+        make_unattempted_proof(protocol, options), options.sizes, seconds, run, checks, task.verdicts.append
+    )
+    return Reason.INCONCLUSIVE if violation is None else (make_unattempted_proof(task.protocol, options), violation)
+
+
+def _may_reuse(task: ProofTask, run: RunContext) -> bool:
+    # A resumed proof must repeat the steps of the interrupted one.
+    return task.use_stored and is_reuse_enabled() and not run.cache.is_active
+
+
+def _needs_more_checks(proof: Proof, verdicts: Sequence[Verdict]) -> bool:
+    """Return whether the later checks could still reveal a dead end, or run code that the first one did not."""
+    has_open_goal = any(claim.name in proof.not_decided for claim in list_recovers(proof.original))
+    return not proof.proved or has_open_goal or any(verdict.coverage.missing for verdict in verdicts)
+
+
+# Proving by induction ------------------------------------------------------------------------------------------------
+
+Refuter = Callable[[RunContext], bool]
+"""Looks for a counterexample with more processes, and returns whether it has found one."""
+
+
+def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[Strategy[Attempts, Proof]]:
+    """Yield the strategies for one group of properties. `searches` orders the searches for an invariant."""
+    options = attempts.options
+    if not options.search:
+        yield Strategy("trying the spec's own clauses", own_clauses.prove_with_own_clauses)
+        return
+
+    def search_deadline(_: Attempts) -> float:
+        return options.search_deadline
+
+    yield Strategy("checking that the encoding supports the spec", own_clauses.stop_if_hopeless)
+    yield Strategy("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant)
+    for search in plan_searches(attempts.protocol, attempts.assumptions):
+        if search.is_slow and is_refuted is not None:
+            stop = partial(_stop_if_refuted, is_refuted)
+            yield Strategy("running the spec's checks with one more process", stop, deadline=search_deadline)
+            is_refuted = None
+        yield Strategy(
+            f"searching for an inductive invariant{search.description}", search.attempt, deadline=search_deadline
+        )
+    yield Strategy("trying the clauses that were found", _try_partial_invariant, _needs_explanation, search_deadline)
+    yield Strategy(
+        f"the search for an invariant reached its limit of {options.search_seconds:g} s",
+        own_clauses.recover_from_timeout,
+        applies=lambda _: time.monotonic() > options.search_deadline,
+    )
+    yield Strategy(
+        "no invariant was found; continuing with the spec's own clauses",
+        lambda _, run: attempts.own or own_clauses.prove_with_own_clauses(attempts, run),
+        applies=lambda _: attempts.best is None,
+    )
+
+
+def _stop_if_refuted(is_refuted: Refuter, attempts: Attempts, run: RunContext) -> Proof | Reason:
+    return make_unattempted_proof(attempts.protocol, attempts.options) if is_refuted(run) else Reason.INCONCLUSIVE
+
+
+def _needs_explanation(attempts: Attempts) -> bool:
+    # A complete invariant on which the solver only timed out explains more than an incomplete one.
+    answers = () if attempts.best is None else (result for size in attempts.best.sizes for result in size.answers)
+    is_plausible = attempts.best is not None and all(result.answer != "sat" for result in answers)
+    return attempts.explain_failure is not None and not is_plausible
+
+
+def _try_partial_invariant(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    assert attempts.explain_failure is not None
+    attempts.prove(attempts.explain_failure(), attempts.assumptions, run)
+    return attempts.best or Reason.INCONCLUSIVE
+
+
+def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None) -> Proof:
+    result = run_strategies(_plan_induction(attempts, is_refuted), attempts, run)
+    if isinstance(result, Reason):
+        run.check()
+    proof = attempts.best if isinstance(result, Reason) else result
+    assert proof is not None  # Otherwise the last strategy would have applied.
+    return replace(max(proof, attempts.own or proof, key=count_proved_sizes), search_limits=tuple(attempts.limits))
+
+
+def prove(
+    protocol: Protocol, options: ProofOptions, run: RunContext = DEFAULT_RUN, is_refuted: Refuter | None = None
+) -> Proof:
+    """Prove the safety properties of a spec by induction, inferring an invariant if its own is insufficient.
 
     Args:
         protocol: The type-checked spec.
-        wanted: The sizes, assumptions and time limits.
-        notify: Receives progress messages.
+        options: The sizes, assumptions and time limits.
+        run: The run that provides the workers and receives progress.
+        is_refuted: Called before the longest searches, which a counterexample makes pointless.
 
     Returns:
         The proof, which may be incomplete. A size that the encoding does not support records the reason.
@@ -82,224 +257,41 @@ def prove(protocol: Protocol, wanted: ProofOptions, notify: Tell) -> Proof:
         SpecError: The timed semantics does not support the spec under these assumptions.
     """
     z3_version()
-    wanted = replace(wanted, search_deadline=wanted.until)
-    assumptions = resolve_assumptions(protocol, wanted.network, wanted.faults)
-    first = _prove_group(protocol, wanted, assumptions, notify)
-    beside: list[Proof] = []
-    for without in group_by_excluded_faults(protocol, assumptions.faults):
-        # Skip groups that have only liveness properties.
-        if without and describe_claims_under(protocol, replace(assumptions, without=without)):
-            notify(f"proving the properties that assume no {format_fault_kinds(without)}")
-            extended = beside[-1].protocol if beside else first.protocol
-            beside.append(_prove_group(extended, wanted, replace(assumptions, without=without), notify, first.clauses))
-    # All parts share one spec text, which contains every invariant.
-    extended = beside[-1].protocol if beside else first.protocol
-    parts = tuple(replace(part, original=protocol, protocol=extended) for part in beside)
-    return replace(first, protocol=extended, beside=parts)
+    options = options.start_clock()
+    assumptions = resolve_assumptions(protocol, options.network, options.faults)
+    parts = [_prove_group(Attempts(protocol, options, assumptions), run, is_refuted)]
+    for group in list_restricted_groups(protocol, assumptions):
+        run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
+        parts.append(_prove_group(Attempts(parts[-1].protocol, options, group, parts[0].clauses), run, is_refuted))
+    extended = parts[-1].protocol  # All parts share one spec text, which contains every invariant.
+    beside = tuple(replace(part, original=protocol, protocol=extended) for part in parts[1:])
+    return replace(parts[0], protocol=extended, beside=beside)
 
 
-def prove_from_stored(
-    protocol: Protocol,
-    wanted: ProofOptions,
-    notify: Tell,
-    previous: tuple[ClauseDeclaration, ...] = (),
-    on_partial: Callable[[Proof], None] = lambda _: None,
-) -> Proof | None:
-    """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
+# Explaining a failed proof -------------------------------------------------------------------------------------------
 
-    `on_partial` receives each proof that leaves a size open. Raises MissingSolverError.
-    """
-    assumptions = resolve_assumptions(protocol, wanted.network, wanted.faults)
-    has_own_invariant = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
-    if has_own_invariant or protocol.timed or any(group_by_excluded_faults(protocol, assumptions.faults)):
-        return None
-    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
-    candidates = chain([("the previous proof", previous)] if previous else [], built_in)
-    # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
-    is_first_inductive = not previous and is_unedited_template(protocol)
-    is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
-    for index, (origin, clauses) in enumerate(candidates):
-        extended = append_clauses(protocol, clauses)
-        notify(f"checking whether the invariant saved from {origin} is inductive")
-        if (index == 0 and is_first_inductive) or _is_own_invariant_inductive(extended, wanted, assumptions, ()):
-            proof = _prove_with_own_clauses(extended, wanted, assumptions, notify, ())
-            proof = replace(proof, original=protocol, found=clauses)
-            if is_best_possible(proof):
-                return proof
-            on_partial(proof)
-    return None
+EXPLANATIONS: tuple[Strategy[FailedProof, ProofFailure], ...] = (
+    Strategy(
+        "the proof is incomplete; running the spec's checks to look for a violation",
+        FailedProof.run_checks,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy(
+        "running the spec's checks with one more process",
+        FailedProof.run_larger_checks,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy(
+        f"searching for a violation within {counterexamples.BMC_DEPTH} steps, with unbounded numbers",
+        FailedProof.run_bounded_search,
+        applies=lambda failed: failed.open_fixed_size is not None,
+        deadline=lambda failed: failed.deadline,
+    ),
+    Strategy("looking for a counterexample to induction", FailedProof.find_cti, deadline=FailedProof.extend_deadline),
+)
 
 
-def _prove_group(
-    protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions, notify: Tell, known: tuple[str, ...] = ()
-) -> Proof:
-    """Prove the properties that exclude exactly the faults in `assumptions.without`.
-
-    `known` names the clauses that were sufficient for the properties stated under all faults.
-    """
-    if not wanted.search:
-        return _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
-    clauses = tuple(_list_own_clauses(protocol, assumptions, known))
-    if all(is_hopeless(make_setting(protocol, size, assumptions), clauses, TRIAL_SECONDS) for size in wanted.sizes):
-        quick = replace(wanted, seconds=min(wanted.seconds, TRIAL_SECONDS))
-        return _prove_with_own_clauses(protocol, quick, assumptions, notify, known)
-    properties = make_setting(protocol, FIRST_SIZE, assumptions).protocol.properties
-    has_invariant = known or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
-    own = None
-    if has_invariant and _is_own_invariant_inductive(protocol, wanted, assumptions, known):
-        notify("the given clauses are inductive at a small size; trying the requested sizes")
-        own = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
-        if is_best_possible(own):
-            return own
-    attempts = Attempts(protocol, wanted, assumptions, notify)
-    try:
-        proof = _run_searches(attempts)
-    except DeadlineExceededError:
-        notify(f"the search for an invariant reached its limit of {wanted.search_seconds:g} s")
-        proof = _recover_from_timeout(attempts, known, own)
-    if proof is None:
-        notify("no invariant was found; continuing with the spec's own clauses")
-        proof = own or _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
-    elif own is not None:
-        proof = max(proof, own, key=count_proved_sizes)
-    return replace(proof, search_limits=tuple(attempts.limits))
-
-
-def _run_searches(attempts: Attempts) -> Proof | None:
-    """Run the searches until one succeeds, and return the best proof, or None if none proposed an invariant.
-
-    Raises:
-        DeadlineExceededError: The time for all searches is over.
-    """
-    wanted, is_checked = attempts.wanted, False
-    for search in plan_searches(attempts.protocol, attempts.assumptions):
-        if search.is_slow and not is_checked:
-            if wanted.is_wrong():
-                return make_unattempted_proof(attempts.protocol, wanted)
-            is_checked = True
-        attempts.notify(f"searching for an inductive invariant{search.description}")
-        try:
-            with enforce_deadline(wanted.until.extend(GRACE_SECONDS)):
-                search.run(attempts)
-        except DeadlineExceededError:
-            wanted.until.check()  # Otherwise only this search is out of time.
-        except UnprovableError as problem:
-            attempts.report_limit(f"the search for an invariant{search.description} does not support {problem.reason}")
-        if attempts.is_finished:
-            return attempts.best
-    # A complete invariant on which the solver only timed out explains more than an incomplete one.
-    is_plausible = attempts.best is not None and all(
-        obligation.answer != "sat" for size in attempts.best.sizes for obligation in size.answers
-    )
-    if attempts.explain_failure is not None and not is_plausible:
-        with enforce_deadline(wanted.until.extend(GRACE_SECONDS)):
-            attempts.prove(attempts.explain_failure(), attempts.assumptions, wanted.seconds)
-    return attempts.best
-
-
-def _recover_from_timeout(attempts: Attempts, known: tuple[str, ...], own: Proof | None) -> Proof:
-    """Return the best partial proof once the search has run out of time, without starting any long work.
-
-    `own` is the result of an earlier attempt with the spec's own clauses, if there was one.
-    """
-    protocol, wanted, assumptions, notify = attempts.protocol, attempts.wanted, attempts.assumptions, attempts.notify
-    # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
-    inferred = filter(None, (attempts.best, attempts.unfinished))
-    informative = [proof for proof in inferred if any(size.proved or _is_refuted(size) for size in proof.sizes)]
-    if best := max(filter(None, (*informative, own)), key=count_proved_sizes, default=None):
-        return replace(best, was_out_of_time=True)
-    sizes = list_unfinished_sizes(protocol, wanted, assumptions)
-    unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
-    network, faults, without = assumptions.network, assumptions.faults, assumptions.without
-    proof = Proof(protocol, protocol, (), (), sizes, z3_version(), network, faults, unproved, without)
-    deadline = wanted.until.extend(max(GRACE_SECONDS + FALLBACK_SECONDS, wanted.overtime_seconds))
-    with suppress(DeadlineExceededError), enforce_deadline(deadline):
-        # One fixed size shows where the clauses fail, and takes a fraction of the time.
-        smallest = min(wanted.sizes, key=lambda size: size or math.inf)
-        trial = _prove_with_own_clauses(protocol, replace(wanted, sizes=(smallest,)), assumptions, notify, known)
-        proof = replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in sizes))
-        if len(sizes) > 1 and not _is_refuted(trial.sizes[0]):
-            proof = _prove_with_own_clauses(protocol, wanted, assumptions, notify, known)
-    return replace(proof, was_out_of_time=True)
-
-
-def _is_refuted(size: SizeProof) -> bool:
-    return any(obligation.answer == "sat" for obligation in size.answers)
-
-
-def _is_own_invariant_inductive(
-    protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions, known: tuple[str, ...]
-) -> bool:
-    """Check quickly whether the spec's own clauses are inductive at a small size."""
-    trial = replace(wanted, sizes=(FIRST_SIZE,), seconds=min(wanted.seconds, 1.0))
-    own = _list_own_clauses(protocol, assumptions, known)
-    guess = guess_inductive(make_setting(protocol, FIRST_SIZE, assumptions), tuple(own), trial.seconds, trial.processes)
-    if guess is not None:
-        return guess
-    return only_implications_fail(discharge_sizes(protocol, own, trial, assumptions, lambda _: None))
-
-
-def _list_own_clauses(protocol: Protocol, assumptions: Assumptions, known: tuple[str, ...]) -> list[str]:
-    """Return the names of the spec's own clauses that apply under the active faults.
-
-    If `known` is given, it replaces the clauses that are stated under all faults.
-    """
-    setting = make_setting(protocol, None, assumptions)
-    names = [p.name for p in setting.protocol.properties if p.kind in IN_EVERY_STATE]
-    return [*known, *(n for n in names if n not in known and (not known or setting.is_goal(n)))]
-
-
-def _prove_with_own_clauses(
-    protocol: Protocol, wanted: ProofOptions, assumptions: Assumptions, notify: Tell, known: tuple[str, ...]
-) -> Proof:
-    """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply."""
-    own = _list_own_clauses(protocol, assumptions, known)
-    sizes = discharge_sizes(protocol, own, wanted, assumptions, notify)
-    inductive = (
-        [name.removeprefix(IMPLIED_PREFIX) for name in list_open_obligations(sizes)]
-        if only_implications_fail(sizes)
-        else []
-    )
-    if inductive:  # These are not implied by the spec's clauses, but may be inductive together with them.
-        notify(f"adding {', '.join(inductive)} to the invariant")
-        own += inductive
-        sizes = discharge_sizes(protocol, own, wanted, assumptions, notify)
-    network, faults, without = assumptions.network, assumptions.faults, assumptions.without
-    return Proof(
-        protocol, protocol, tuple(own), (), sizes, z3_version(), network, faults, list_open_goals(sizes), without
-    )
-
-
-def make_unattempted_proof(protocol: Protocol, wanted: ProofOptions) -> Proof:
-    """Return a proof for which no solver was run. It records only the sizes that have disjoint quorums."""
-    assumptions = resolve_assumptions(protocol, wanted.network, wanted.faults)
-    settings = {size: make_setting(protocol, size, assumptions) for size in wanted.sizes}
-    sizes = tuple(
-        SizeProof(size, describe_sizes(item), (), reason)
-        for size, item in settings.items()
-        if (reason := describe_disjoint_quorums(item))
-    )
-    first = Proof(protocol, protocol, (), (), sizes, "", assumptions.network, assumptions.faults, ())
-    others = (
-        replace(assumptions, without=item) for item in group_by_excluded_faults(protocol, assumptions.faults) if item
-    )
-    groups = (item.without for item in others if describe_claims_under(protocol, item))
-    return replace(first, beside=tuple(replace(first, sizes=(), without=without) for without in groups))
-
-
-def append_user_clauses(protocol: Protocol, clauses: Source) -> Protocol:
-    """Append user-written clauses to the spec. Raises SpecError with locations in the user's file."""
-    prefix = format_clause_prefix(protocol, USER_CLAUSES_HEADING)
-    try:
-        return check(Source(protocol.source.name, prefix + clauses.text))[0]
-    except SpecError as problem:
-        lines = prefix.count("\n")
-        inside = [diagnostic for diagnostic in problem.diagnostics if diagnostic.span.line > lines]
-        if not inside:
-            raise
-        moved = (replace(diagnostic, span=_shift_span_up(diagnostic.span, lines)) for diagnostic in inside)
-        raise SpecError(clauses, tuple(moved)) from None
-
-
-def _shift_span_up(span: Span, lines: int) -> Span:
-    return replace(span, line=span.line - lines, end_line=span.end_line - lines)
+def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = DEFAULT_RUN) -> ProofFailure | None:
+    """Return the best explanation for a failed proof that is found within the time limit."""
+    failure = run_strategies(EXPLANATIONS, FailedProof(proof, options), run)
+    return None if isinstance(failure, Reason) else failure

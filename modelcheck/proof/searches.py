@@ -8,15 +8,15 @@ locks. Their longer clauses are the last resort for every spec.
 from __future__ import annotations
 
 import math
-import time
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, make_setting
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, LARGER_SIZE
-from oneleader.modelcheck.proof.inference.deadline import deadline_after, enforce_deadline
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, is_relational
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
@@ -31,8 +31,6 @@ from oneleader.spec.protocol import Protocol
 
 LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """The time limit of a search with longer clauses."""
-GRACE_SECONDS = 0.2
-"""The time that a search has after its deadline to return what it has found, before it is interrupted."""
 PREFERRED_TIME_SHARE, FALLBACK_TIME_SHARE = 0.8, 0.5
 """The fraction of the remaining time that a search gets, if it is the most promising one and if it is not."""
 MAX_REPAIRS = 4
@@ -40,7 +38,7 @@ MAX_REPAIRS = 4
 
 
 @immutable
-class Strategy:
+class Search:
     """One run of the invariant search.
 
     Attributes:
@@ -63,26 +61,34 @@ class Strategy:
         """Whether it is worth looking for a counterexample with more processes first."""
         return bool(self.effort)
 
-    def run(self, attempts: Attempts) -> None:
+    def attempt(self, attempts: Attempts, run: RunContext) -> Proof | Reason:
+        """Return a proof that no other invariant could improve on. Any other proof is recorded in `attempts`."""
+        try:
+            self._propose_invariants(attempts, run)
+        except UnprovableError as error:
+            attempts.report_limit(f"the search for an invariant{self.description} does not support {error.reason}", run)
+        return attempts.best if attempts.best is not None and attempts.is_finished else Reason.INCONCLUSIVE
+
+    def _propose_invariants(self, attempts: Attempts, run: RunContext) -> None:
         """Propose invariants to `attempts`, and repair those that fail at larger sizes.
 
         Raises:
             UnprovableError: The search does not support the spec.
-            DeadlineExceededError: The search has used up its time.
+            OutOfTimeError: The search has used up its time.
         """
-        protocol, wanted, without = attempts.protocol, attempts.wanted, self.assumptions.without
-        seconds = (wanted.until.at - time.monotonic()) * self.time_share
-        until = deadline_after(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
+        protocol = attempts.protocol
+        without = self.assumptions.without
+        seconds = run.seconds_left * self.time_share
+        # Proving what the search has found may take the rest of the time.
+        search_run = run.within(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
         source: SourceFactory = FrameClauses
         if self.effort is not None:
             source = partial(TemplateClauses, effort=self.effort, tolerates_loss=self.is_for_any_network)
-        with enforce_deadline(until.extend(GRACE_SECONDS)):
-            settings = make_search_settings(protocol, self.assumptions)
-            settings = with_weakest_network(settings) if self.is_for_any_network else settings
-            singletons = find_singleton_kinds(protocol)
-            search = InvariantSearch(self.description, source, settings, singletons, attempts.notify, until)
-            invariant = search.find_invariant()
-        if invariant is None and self == Strategy(attempts.assumptions):
+        settings = make_search_settings(protocol, self.assumptions)
+        settings = with_weakest_network(settings) if self.is_for_any_network else settings
+        search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
+        invariant = search.find_invariant()
+        if invariant is None and self == Search(attempts.assumptions):
             attempts.explain_failure = lambda: replace(
                 phrase_invariant(protocol, search.find_partial_invariant(), without), needs=None
             )
@@ -90,29 +96,28 @@ class Strategy:
         with suppress(SpecError):  # The language cannot express every clause about the parts of a record.
             while invariant is not None:
                 proposed = phrase_invariant(protocol, invariant, without)
-                repair = _choose_repair(attempts.prove(proposed, self.assumptions, wanted.seconds), invariant)
+                repair = _choose_repair(attempts.prove(proposed, self.assumptions, run), invariant)
                 if repair is None or repair in repairs or len(repairs) == MAX_REPAIRS:
                     return
                 repairs.add(repair)
-                with enforce_deadline(until.extend(GRACE_SECONDS)):
-                    invariant = search.repair_invariant(invariant, *repair)
+                invariant = search.repair_invariant(invariant, *repair)
 
 
-def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Strategy]:
+def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     """Return the searches that apply to a spec, most promising first."""
     network = assumptions.network
     may_weaken = holds_on_any_network(protocol, assumptions)
-    short = [Strategy(assumptions)]
+    short = [Search(assumptions)]
     if not network.is_growing_set:
-        short.insert(0, Strategy(assumptions, " that holds on any network", is_for_any_network=True))
+        short.insert(0, Search(assumptions, " that holds on any network", is_for_any_network=True))
     longer = [replace(search, description=f"{search.description} with longer clauses", effort=1) for search in short]
     if may_weaken and not network.reordering and not network.duplication:
         unordered = replace(assumptions, network=replace(network, reordering=True))
-        short.append(Strategy(unordered, " on a network with reordering"))
+        short.append(Search(unordered, " on a network with reordering"))
     if protocol.timed or not (network.is_growing_set or may_weaken):
         return [*short, *longer]
     weakest = replace(assumptions, network=WEAKEST_NETWORK)
-    frames = Strategy(weakest, " that relates messages to the state of the nodes", effort=None)
+    frames = Search(weakest, " that relates messages to the state of the nodes", effort=None)
     if is_relational(protocol):
         return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short, *longer]
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]

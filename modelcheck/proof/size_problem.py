@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import field, replace
 from functools import cached_property
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.obligations import (
     Obligation,
     Uses,
@@ -17,6 +18,7 @@ from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.solvers import (
     UNSAT,
+    open_z3_pool,
     strip_push_pop,
     z3_answers,
 )
@@ -83,6 +85,11 @@ class SizeProof:
     @property
     def proved(self) -> bool:
         return not self.refused and bool(self.answers) and all(result.shown for result in self.answers)
+
+    @property
+    def is_unsupported(self) -> bool:
+        """Whether the size was refused because the encoding does not support the spec."""
+        return self.refused.startswith(NOT_COVERED)
 
 
 def build_size_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
@@ -180,13 +187,14 @@ def describe_disjoint_quorums(setting: Setting) -> str:
     return f"two quorums do not intersect: {{{names[0]}}} and {{{names[1]}}}"
 
 
-def is_hopeless(setting: Setting, clauses: tuple[str, ...], seconds: float) -> bool:
+def is_hopeless(setting: Setting, clauses: tuple[str, ...], seconds: float, run: RunContext) -> bool:
     """Return whether no invariant could help, because the size is unsupported or the quorum assumptions are false."""
     problem = SizeProblem(None, setting, clauses)
     if problem.refusal():
         return True
     files = problem.quorums if setting.any_number else ()
-    return any(answer == "sat" for file in files for answer, _ in z3_answers(file.text, seconds))
+    with open_z3_pool(run) as pool:
+        return any(answer == "sat" for file in files for answer, _ in pool.call(z3_answers, file.text, seconds))
 
 
 def describe_unsupported(problem: UnprovableError, protocol: Protocol) -> str:

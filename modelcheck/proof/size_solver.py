@@ -21,11 +21,10 @@ from oneleader.modelcheck.proof.size_problem import (
     SizeProblem,
     SizeProof,
 )
-from oneleader.modelcheck.proof.solver_queue import SolverQueue, pad_answers
+from oneleader.modelcheck.proof.solver_queue import Solution, SolverQueue, pad_answers
 from oneleader.modelcheck.proof.solvers import (
     UNDECIDED,
     UNSAT,
-    SolverResponse,
     extract_query,
     strip_push_pop,
 )
@@ -114,9 +113,9 @@ def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open
 
 
 def _solve_with_all_hypotheses(
-    ask: SolverQueue, size: SizeProblem, wanted: Mapping[str, Collection[str]]
+    ask: SolverQueue, size: SizeProblem, goal_names: Mapping[str, Collection[str]]
 ) -> tuple[Used, Open]:
-    """Solve the `wanted` goals with all hypotheses, and return their unsat cores and the open goals.
+    """Solve the `goal_names` goals with all hypotheses, and return their unsat cores and the open goals.
 
     An undecided goal is retried alone with its quantifiers expanded, because Z3 is weaker in incremental mode. If there
     are too many messages to expand, a SAT solver computes the core, which `solve_obligations` then confirms.
@@ -124,8 +123,8 @@ def _solve_with_all_hypotheses(
     uses: Used = {}
     refused: Open = {}
 
-    def record(name: str, goals: list[str], future: Future[tuple[list[SolverResponse], float]]) -> None:
-        for goal, (answer, core) in zip(goals, pad_answers(future.result()[0], len(goals)), strict=True):
+    def record(name: str, goals: list[str], future: Future[Solution]) -> None:
+        for goal, (answer, core) in zip(goals, pad_answers(ask.wait(future)[0], len(goals)), strict=True):
             if answer == UNSAT:
                 uses.setdefault(name, {})[goal] = _parse_core(core)
                 refused.pop((name, goal), None)
@@ -135,8 +134,8 @@ def _solve_with_all_hypotheses(
     pending = []
     limit = QUICK_QUERY_SECONDS if size.has_many_messages else None
     for obligation in size.obligations:
-        if wanted.get(obligation.name):
-            goals = [goal.name for goal in obligation.goals if goal.name in wanted[obligation.name]]
+        if goal_names.get(obligation.name):
+            goals = [goal.name for goal in obligation.goals if goal.name in goal_names[obligation.name]]
             pending.append((obligation.name, goals, ask(size.text(obligation, {}, goals, cores=True), limit)))
     for name, goals, future in pending:
         record(name, goals, future)
@@ -148,8 +147,10 @@ def _solve_with_all_hypotheses(
     ]
     if size.has_many_messages:
         named = {(obligation.name, goal.name): (obligation, goal) for obligation, goal in undecided}
-        cache_key = "what a goal needs", size.setting, size.clauses
-        sat_cores = map_forked(lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), cache_key)
+        cache_key = "needed hypotheses", size.setting, size.clauses
+        sat_cores = map_forked(
+            lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), ask.pool.run, cache_key
+        )
         for (obligation, goal), names in zip(undecided, sat_cores, strict=True):
             if names is not None:
                 uses.setdefault(obligation.name, {})[goal.name] = names
@@ -181,7 +182,7 @@ def is_proved_from(
     hypotheses: tuple[str, ...],
     seconds: float | None = None,
 ) -> bool:
-    responses, _ = ask(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds).result()
+    responses, _ = ask.wait(ask(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds))
     return [answer for answer, _ in responses] == [UNSAT]
 
 
@@ -191,7 +192,7 @@ def solve_obligations(
     """Solve all obligations with the hypotheses in `uses`, skipping the `refused` goals and the `known` files."""
     if size.earlier is not None:
         known = {**{result.file.text: result for result in size.earlier.answers}, **known}
-    pending: list[tuple[ObligationFile, list[str], Future[tuple[list[SolverResponse], float]] | None]] = [
+    pending: list[tuple[ObligationFile, list[str], Future[Solution] | None]] = [
         (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
     ]
     is_easy = not size.setting.any_number and not size.has_many_messages
@@ -209,11 +210,11 @@ def solve_obligations(
         if future is None:
             results.append(known[file.text])
             continue
-        responses, seconds = future.result()
+        responses, seconds = ask.wait(future)
         new = dict(zip(goals, (answer for answer, _ in pad_answers(responses, len(goals))), strict=True))
         for goal in goals if len(goals) > 1 else ():
             if new[goal] in UNDECIDED:
-                ((new[goal], _), *_), more = ask(extract_query(file.text, file.goals.index(goal))).result()
+                ((new[goal], _), *_), more = ask.wait(ask(extract_query(file.text, file.goals.index(goal))))
                 seconds += more
         answers = tuple(new.get(goal) or answered[file.name, goal] for goal in file.goals)
         results.append(ObligationResult(file, answers, seconds))

@@ -4,48 +4,54 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable
-from concurrent.futures import Executor, Future
+from concurrent.futures import Future
 
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
-from oneleader.modelcheck.proof.parallel import is_on_a_cluster
 from oneleader.modelcheck.proof.solvers import (
     UNSAT,
     SolverResponse,
+    Z3Pool,
     z3_answers,
     z3_version,
 )
 from oneleader.spec.immutable import immutable
+
+Solution = tuple[list[SolverResponse], float]
+"""The answers to the queries of a script, and the seconds that they took."""
 
 
 @immutable
 class SolverQueue:
     """Submits queries to Z3 in a thread pool or on the cluster, with a time limit. Definite answers are cached."""
 
-    pool: Executor
+    pool: Z3Pool
     seconds: float
 
-    def __call__(
-        self, text: str, seconds: float | None = None, *, reuses_context: bool = False
-    ) -> Future[tuple[list[SolverResponse], float]]:
-        entry = CacheEntry[tuple[list[SolverResponse], float]]((z3_version(), text))
+    def __call__(self, text: str, seconds: float | None = None, *, reuses_context: bool = False) -> Future[Solution]:
+        self.pool.run.check()
+        entry = CacheEntry[Solution](self.pool.run.cache, (z3_version(), text))
         if entry.found:
-            cached: Future[tuple[list[SolverResponse], float]] = Future()
+            cached: Future[Solution] = Future()
             cached.set_result(entry.found[0])
             return cached
 
-        def cache_result(finished: Future[tuple[list[SolverResponse], float]]) -> None:
+        def cache_result(finished: Future[Solution]) -> None:
             if not finished.cancelled() and finished.exception() is None and _is_decided(text, finished.result()[0]):
-                entry.keep(finished.result())
+                entry.save(finished.result())
 
         limit = min(self.seconds, seconds or self.seconds)
-        if is_on_a_cluster():
+        if self.pool.run.is_on_cluster:
             future = submit_to_cluster(_solve_remotely, z3_version(), text, limit)
         else:
-            future = self.pool.submit(_solve_timed, text, limit, reuses_context)
+            future = self.pool.executor.submit(_solve_timed, text, limit, reuses_context)
         future.add_done_callback(cache_result)
         return future
+
+    def wait(self, future: Future[Solution]) -> Solution:
+        """Return the solution of a submitted script. Raises like `RunContext.wait`."""
+        return self.pool.run.wait(future)
 
 
 def _is_decided(text: str, responses: list[SolverResponse]) -> bool:
@@ -53,7 +59,7 @@ def _is_decided(text: str, responses: list[SolverResponse]) -> bool:
     return len(responses) == text.count("(check-sat") and all(answer in (UNSAT, "sat") for answer, _ in responses)
 
 
-def _solve_remotely(version: str, text: str, seconds: float) -> tuple[list[SolverResponse], float]:
+def _solve_remotely(version: str, text: str, seconds: float) -> Solution:
     """Solve on a cluster worker. Raises ClusterError if its Z3 version differs, because a proof names one solver."""
     if z3_version() != version:
         raise ClusterError(
@@ -62,7 +68,7 @@ def _solve_remotely(version: str, text: str, seconds: float) -> tuple[list[Solve
     return _solve_timed(text, seconds)
 
 
-def _solve_timed(text: str, seconds: float, reuses_context: bool = False) -> tuple[list[SolverResponse], float]:
+def _solve_timed(text: str, seconds: float, reuses_context: bool = False) -> Solution:
     began = time.monotonic()
     answers = z3_answers(text, seconds, reuses_context)
     return answers, time.monotonic() - began

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import cache
-from typing import Any
+from typing import Any, TypeVar
 
 from oneleader import format_install_command
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.spec.immutable import immutable
+
+T = TypeVar("T")
 
 EXTRAS = {"cvc5": "recheck"}
 """The optional packages, each with the extra that installs it."""
@@ -45,15 +49,15 @@ def create_sat_solver(clauses: Sequence[tuple[int, ...]], name: str = GLUCOSE) -
     return Solver(name=name, bootstrap_with=[list(clause) for clause in clauses], incr=name == GLUCOSE)
 
 
-def is_satisfiable(solver: Any, assumptions: Sequence[int] = ()) -> bool:
-    """Return whether the SAT solver finds a model under `assumptions`.
+def is_satisfiable(solver: Any, assumptions: Sequence[int] = (), run: RunContext = DEFAULT_RUN) -> bool:
+    """Return whether the SAT solver finds a model under `assumptions`. Raises like `run.check`.
 
     PySAT reports Ctrl-C with an exception class that cannot be imported. It is converted to KeyboardInterrupt.
     """
     try:
         while True:
-            # Python handles signals only between calls, so one long call would overrun every time limit.
-            solver.conf_budget(CONFLICTS_PER_CALL)
+            run.check()
+            solver.conf_budget(CONFLICTS_PER_CALL)  # One long call would overrun every time limit.
             if (result := solver.solve_limited(assumptions=list(assumptions))) is not None:
                 return bool(result)
     except Exception as problem:
@@ -84,29 +88,73 @@ SolverResponse = tuple[str, tuple[str, ...]]
 """The answer to one query (`unsat`, `sat`, `unknown` or an error message), and its unsat core if one was requested."""
 
 
-_active_contexts: list[Any] = []
-"""The Z3 contexts in which a query is running."""
-_thread_state = threading.local()
-"""Holds the `context` that the next script in this thread may reuse."""
+class _Z3Thread(threading.local):
+    """The state of the current thread.
+
+    Attributes:
+        running: The Z3 contexts in which a query is running. All threads of a pool share this list.
+        idle: The context that the next script may reuse.
+    """
+
+    def __init__(self) -> None:
+        self.running: list[Any] = []
+        self.idle: Any = None
+
+
+_thread = _Z3Thread()
+
+
+@immutable
+class Z3Pool:
+    """The threads in which a run calls Z3, which releases the GIL."""
+
+    executor: Executor
+    run: RunContext
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a function that uses Z3, and return its result. Raises like `run.wait`."""
+        return self.run.wait(self.executor.submit(function, *arguments))
 
 
 @contextmanager
-def open_z3_pool(count: int) -> Iterator[Executor]:
-    """Open a thread pool for Z3, which releases the GIL. An exception, such as Ctrl-C, interrupts all queries."""
+def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
+    """Open a pool of up to `run.jobs` threads. An exception, such as Ctrl-C, interrupts the queries of this pool."""
+    z3_version()
+    from z3 import z3core
+
     _retain_freed_memory()
-    pool = ThreadPoolExecutor(count)
+    running: list[Any] = []
+    threads: list[threading.Thread] = []
+
+    def register() -> None:
+        _thread.running = running
+        threads.append(threading.current_thread())
+
+    executor = ThreadPoolExecutor(run.jobs, initializer=register)
     _set_z3_handles_ctrl_c(False)
     try:
-        yield pool
+        yield Z3Pool(executor, run)
     except BaseException:
-        pool.shutdown(wait=False, cancel_futures=True)
-        while _active_contexts:  # A script may have several queries, and each must be interrupted.
-            _interrupt()
+        executor.shutdown(wait=False, cancel_futures=True)
+        while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
+            for context in tuple(running):
+                z3core.Z3_interrupt(context.ref())
             time.sleep(0.01)
         raise
     finally:
-        pool.shutdown()
+        executor.shutdown()
         _set_z3_handles_ctrl_c(True)
+
+
+def check_interruptibly(solver: Any, run: RunContext, *assumptions: object) -> Any:
+    """Return the answer of a `z3.Solver` that has its own context. Raises on Ctrl-C, and like `run.check`."""
+
+    def check() -> Any:
+        _thread.running.append(solver.ctx)
+        return solver.check(*assumptions)
+
+    with open_z3_pool(run) as pool:
+        return pool.call(check)
 
 
 @cache
@@ -126,43 +174,38 @@ def _set_z3_handles_ctrl_c(enabled: bool) -> None:
         z3.set_param("ctrl_c", enabled)
 
 
-def _interrupt() -> None:
-    from z3 import z3core
-
-    for context in tuple(_active_contexts):
-        z3core.Z3_interrupt(context.ref())
-
-
 def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
     """Return Z3's output for an SMT-LIB script, with a time limit for each query. Raises MissingSolverError."""
     try:
         import z3
     except ImportError as missing:
         raise MissingSolverError("z3-solver") from missing
-    idle = vars(_thread_state).pop("context", None) if reuses_context else None
+    idle = None
+    if reuses_context:
+        idle, _thread.idle = _thread.idle, None
     context = idle or z3.Context()
-    _active_contexts.append(context)
+    _thread.running.append(context)
     limited = f"(set-option :timeout {max(int(seconds * 1000), 1)})\n{text}"
     try:
         output = str(z3.Z3_eval_smtlib2_string(context.ref(), limited if idle is None else f"(reset)\n{limited}"))
         # Discard the context after an error or an interruption.
         if reuses_context and output and set(output.split()) <= {UNSAT, "sat"}:
-            _thread_state.context = context
+            _thread.idle = context
         return output
     except z3.Z3Exception as problem:  # also raised if the script asks for a core or a model that does not exist
         return problem.value.decode() if isinstance(problem.value, bytes) else str(problem.value)
     finally:
-        _active_contexts.remove(context)
+        _thread.running.remove(context)
 
 
-def z3_values(text: str, seconds: float) -> tuple[str, list[str]]:
+def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple[str, list[str]]:
     """Return Z3's answer to a single quantifier-free query, and the results of the `eval` commands after it.
 
-    The solver runs in a thread, so that Ctrl-C and time limits can interrupt it. Raises MissingSolverError.
+    Raises MissingSolverError, or like `run.check`.
     """
     text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
-    with open_z3_pool(1) as pool:
-        answer, *values = pool.submit(_run_z3, text, seconds).result().splitlines() or ["no answer"]
+    with open_z3_pool(run) as pool:
+        answer, *values = pool.call(_run_z3, text, seconds).splitlines() or ["no answer"]
     return answer, values
 
 

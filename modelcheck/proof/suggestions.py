@@ -12,7 +12,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.proof.attempts import ProofOptions, Tell
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.counterexamples import InvariantGap, ProofFailure, Suggestion, explore_checks
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
@@ -20,12 +21,6 @@ from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.backward_search import MAX_CLAUSES_PER_CTI, minimize_core
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, InvariantPart
-from oneleader.modelcheck.proof.inference.deadline import (
-    Deadline,
-    DeadlineExceededError,
-    deadline_after,
-    enforce_deadline,
-)
 from oneleader.modelcheck.proof.inference.pair_tokens import (
     make_token_bound,
     reduce_pair_token,
@@ -56,19 +51,19 @@ MAX_LITERALS = 6
 """A single obligation can afford longer clauses than the search for a whole invariant."""
 
 
-def suggest_clauses(failure: ProofFailure, wanted: ProofOptions, notify: Tell) -> Suggestion | None:
+def suggest_clauses(failure: ProofFailure, options: ProofOptions, run: RunContext) -> Suggestion | None:
     """Return model-checked clauses that exclude a counterexample to induction, or None if none are found in time."""
     gap, trace = failure.gap, failure.trace
     if gap is None or trace is None or not gap.part.original.checks:
         return None
-    notify(f"looking for the clauses that {gap.broken} needs")
+    run.report(f"looking for the clauses that {gap.broken} needs")
     # The proof may assume a weaker network, on which other clauses about messages are true.
-    network = resolve_assumptions(gap.part.original, wanted.network, wanted.faults).network
+    network = resolve_assumptions(gap.part.original, options.network, options.faults).network
     gap = replace(gap, part=replace(gap.part, network=network))
-    until = Deadline(min(wanted.until.extend(wanted.overtime_seconds).at, deadline_after(MAX_SECONDS).at))
+    run = run.until(options.search_deadline + options.overtime_seconds).within(MAX_SECONDS)
     for create_source in _iter_sources(gap.part):
-        with suppress(DeadlineExceededError, UnprovableError):
-            if suggestion := _suggest_from(create_source, gap, trace, until, notify):
+        with suppress(OutOfTimeError, UnprovableError):
+            if suggestion := _suggest_from(create_source, gap, trace, run):
                 return suggestion
     return None
 
@@ -80,21 +75,18 @@ def _iter_sources(proof: Proof) -> Iterator[SourceFactory]:
         yield partial(TemplateClauses, effort=effort, tolerates_loss=False)
 
 
-def _suggest_from(
-    create_source: SourceFactory, gap: InvariantGap, trace: Trace, until: Deadline, notify: Tell
-) -> Suggestion | None:
+def _suggest_from(create_source: SourceFactory, gap: InvariantGap, trace: Trace, run: RunContext) -> Suggestion | None:
     """Propose clauses from one source until the spec's checks no longer refute them."""
-    with enforce_deadline(until):
-        candidates = _Candidates(create_source, gap)
+    run.check()
+    candidates = _Candidates(create_source, gap, run)
     start = make_sample(trace.model, trace.start).scope
     while True:
-        with enforce_deadline(until):
-            declarations = candidates.propose(until)
+        declarations = candidates.propose()
         clauses = tuple(declarations.values())
         if all(evaluate(clause.expression, start) for clause in clauses):
             return None
-        notify(f"model-checking {', '.join(clause.name for clause in clauses)}")
-        result = check_clauses(gap.part, clauses, until)
+        run.report(f"model-checking {', '.join(clause.name for clause in clauses)}")
+        result = check_clauses(gap.part, clauses, run)
         if not isinstance(result, ProofFailure):
             return result
         refuted = [part for part, clause in declarations.items() if clause.name in result.violated]
@@ -102,14 +94,14 @@ def _suggest_from(
 
 
 def check_clauses(
-    proof: Proof, clauses: tuple[ClauseDeclaration, ...], until: Deadline
+    proof: Proof, clauses: tuple[ClauseDeclaration, ...], run: RunContext
 ) -> Suggestion | ProofFailure | None:
     """Run the spec's checks on `clauses`, and return a suggestion or a violation, or None if no check finishes.
 
     Clauses about messages disable reductions. If that keeps every check from finishing, smaller bounds are tried.
     Many clauses hold only for small quorums, so the first check is also run at the largest size of the proof.
     """
-    from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL  # The search engines are slow to import.
+    from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
 
     extended = replace(proof, original=append_clauses(proof.original, clauses))
     names = frozenset(clause.name for clause in clauses)
@@ -135,9 +127,9 @@ def check_clauses(
             if not verdict.skipped and {exploration.answer for exploration in verdict.explorations} == {Answer.HOLDS}:
                 finished.append(row)
 
-        return explore_checks(extended, CHECK_SECONDS, [Check("suggestion", (row,))], record, names)
+        return explore_checks(extended, CHECK_SECONDS, run, [Check("suggestion", (row,))], record, names)
 
-    with suppress(DeadlineExceededError), enforce_deadline(until):
+    with suppress(OutOfTimeError):
         violation = next(filter(None, map(explore, rows)), None)
         if violation is None and not finished:
             violation = next(filter(None, map(explore, _shrink_row(rows[0]))), None)
@@ -158,7 +150,7 @@ def _shrink_row(row: Row) -> list[Row]:
 class _Candidates:
     """The clauses of one source that might close a gap. Creating it samples states, and may raise UnprovableError."""
 
-    def __init__(self, create_source: SourceFactory, gap: InvariantGap) -> None:
+    def __init__(self, create_source: SourceFactory, gap: InvariantGap, run: RunContext) -> None:
         self._proof = proof = gap.part
         settings = make_search_settings(proof.protocol, proof.assumptions)
         singletons = find_singleton_kinds(proof.protocol)
@@ -167,8 +159,8 @@ class _Candidates:
         if reduced is not None:
             settings = {size: replace(setting, protocol=reduced) for size, setting in settings.items()}
         size = min(gap.size, max(settings))
-        self._source = source = create_source(settings, singletons, reduced is None)
-        world = SmallWorld(abstract_quorums(settings[size], singletons), source.list_numbers(size))
+        self._source = source = create_source(settings, singletons, reduced is None, run)
+        world = SmallWorld(abstract_quorums(settings[size], singletons), source.list_numbers(size), run)
         self._queries = WorldQueries(world, source)
         claims = {claim.name: claim for claim in list_state_properties(world.setting)}
         self._invariant: list[InvariantPart] = [
@@ -183,11 +175,11 @@ class _Candidates:
         violations = self._queries.iter_violations(aim) if gap.broken in goals else ()
         self._violation = next((literals for _, step, literals in violations if step == gap.step), None)
 
-    def propose(self, until: Deadline) -> dict[InvariantPart, ClauseDeclaration]:
+    def propose(self) -> dict[InvariantPart, ClauseDeclaration]:
         """Return a minimal set of clauses that close the gap. It is empty if there is no such set."""
         protocol = self._proof.protocol
         declarations: dict[InvariantPart, ClauseDeclaration] = {}
-        for part in self._find_sufficient_parts(until):
+        for part in self._find_sufficient_parts():
             assert not isinstance(part, str)
             taken = [clause.name for clause in declarations.values()]
             declarations[part] = declare_part(protocol, taken, part, self._proof.without)
@@ -195,7 +187,7 @@ class _Candidates:
                 append_clauses(protocol, (declarations[part],))
             except SpecError:  # The language cannot express every clause about the parts of a record.
                 self.reject([part], None)
-                return self.propose(until)
+                return self.propose()
         return declarations
 
     def reject(self, parts: list[InvariantPart], refutation: Trace | None) -> None:
@@ -206,14 +198,13 @@ class _Candidates:
         remaining = (part for part in self._parts if part not in self._rejected)
         self._parts = [part for part in remaining if isinstance(part, Lemma) or self._source.holds(part)]
 
-    def _find_sufficient_parts(self, until: Deadline) -> list[InvariantPart]:
+    def _find_sufficient_parts(self) -> list[InvariantPart]:
         """Exclude one counterexample after another, with clauses of the lowest rank that suffices."""
         queries, source, violation = self._queries, self._source, self._violation
         if violation is None:
             return []
         for rank in source.ranks:
             while True:
-                until.check()
                 parts = sorted((part for part in self._parts if source.weigh(part)[0] <= rank), key=source.weigh)
                 if (core := queries.core(violation, [*self._invariant, *parts])) is not None:
                     minimal = minimize_core(queries, violation, self._invariant, parts, core)

@@ -8,7 +8,7 @@ from functools import cached_property, partial
 
 import z3
 
-from oneleader.modelcheck.checkpoint.result_cache import compute_cached, digest_key
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.refinement.formulas import FlatValue, Formula, NonLocalFormulaError, TermTranslator
 from oneleader.modelcheck.refinement.moves import FIRST, UP, Move, Own, Process, SymbolicSend, name_timer_flag
@@ -47,22 +47,22 @@ class SizeResult:
     undecided: bool = False
 
 
-def check_refinement_at_size(pair: Pair, size: int, seconds: float) -> SizeResult:
+def check_refinement_at_size(pair: Pair, size: int, seconds: float, run: RunContext = DEFAULT_RUN) -> SizeResult:
     """Check refinement at one size, with `seconds` per query. Raises UnprovableError if a spec cannot be encoded."""
-    cache_key = digest_key(("a refinement", pair, size))
-    work = partial(_check_size, pair, size, seconds, cache_key)
-    return compute_cached(cache_key, work, lambda result: result.stray is None and not result.undecided)
+    cache_key = run.cache.digest(("a refinement", pair, size))
+    work = partial(_check_size, pair, size, min(seconds, run.seconds_left), cache_key, run)
+    return run.cache.compute(cache_key, work, lambda result: result.stray is None and not result.undecided)
 
 
-def _check_size(pair: Pair, size: int, seconds: float, cache_key: str) -> SizeResult:
-    steps = 0
-    invariants = list[str]()
+def _check_size(pair: Pair, size: int, seconds: float, cache_key: str, run: RunContext) -> SizeResult:
+    steps, invariants = 0, list[str]()
     for kind in pair.full.kinds:
         queries = _RefinementQueries(pair, size, kind.name, seconds)
         try:
             invariants += queries.invariants
             for move in (queries.full.first, *queries.full.moves):
-                stray = compute_cached(
+                run.check()
+                stray = run.cache.compute(
                     (cache_key, kind.name, steps, move.step),
                     partial(queries.find_counterexample, move),
                     lambda result: result is None,

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.refinement.pair import Pair, find_inherited_properties
 from oneleader.modelcheck.refinement.reference import build_model_pair, find_unmatched_step
 from oneleader.modelcheck.refinement.smt_check import SizeResult, check_refinement_at_size
@@ -58,26 +59,24 @@ class Refinement:
         return Answer.VIOLATED if self.is_reached else Answer.UNKNOWN
 
 
-def check_refinement(
-    pair: Pair, sizes: Iterable[int], seconds: float, notify: Callable[[str], None] = lambda _: None
-) -> Refinement:
+def check_refinement(pair: Pair, sizes: Iterable[int], seconds: float, run: RunContext = DEFAULT_RUN) -> Refinement:
     """Check refinement at each size, stopping at the first that is not proved.
 
     Args:
         pair: The two specs and the refinement mapping.
         sizes: The numbers of processes of each type to check.
         seconds: The time limit for each solver query.
-        notify: A callback for progress messages.
+        run: The run that receives progress and checkpoints.
 
     Raises:
         UnprovableError: A spec cannot be encoded for the solver.
     """
     results: list[SizeResult] = []
     for size in sizes:
-        notify(f"proving for {size} of each process type")
-        last = check_refinement_at_size(pair, size, seconds)
+        run.report(f"proving for {size} of each process type")
+        last = check_refinement_at_size(pair, size, seconds, run)
         if last.stray is not None:
-            notify("found a step that the abstract spec cannot match; searching for a run that takes it")
+            run.report("found a step that the abstract spec cannot match; searching for a run that takes it")
             stray = find_unmatched_step(build_model_pair(pair, size), MAX_SEARCH_STATES)
             return Refinement(pair, (*results, replace(last, stray=stray or last.stray)), stray is not None)
         results.append(last)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from oneleader.modelcheck.liveness.blocked_run import CHANNEL, BlockedRun
 from oneleader.modelcheck.liveness.results import LeadsToResult, LivenessResult, RecoversResult
 from oneleader.modelcheck.render.layout import format_section, join_words
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import ActionClass
 from oneleader.spec.show import show

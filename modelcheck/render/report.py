@@ -17,7 +17,7 @@ from oneleader.modelcheck.liveness.results import (
 from oneleader.modelcheck.liveness.violations import describe_network_assumption
 from oneleader.modelcheck.render.labels import quote_description
 from oneleader.modelcheck.render.layout import count
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions

@@ -36,8 +36,7 @@ from oneleader.modelcheck.render.report import (
     warn_of_small_sizes,
 )
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.checks import describe_sizes
-from oneleader.modelcheck.search.no_compiler import TOO_MANY_STATES, TOO_MANY_STATES_FOR_LIVENESS
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, PropertyResult, Result, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
@@ -365,7 +364,7 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
         yield "Raise the bound that the initial state exceeds."
     elif outcome.sampled is not None:
         yield "Random walks cannot show that a property holds. Run without --sample, or use `oneleader prove`."
-    elif exploration.reason in (TOO_MANY_STATES, TOO_MANY_STATES_FOR_LIVENESS):
+    elif exploration.python_limit is not None:
         yield "Install a C compiler, or pass --engine python to search without a limit."
     elif outcome.status in NEXT_STEPS:
         yield NEXT_STEPS[outcome.status]

@@ -40,8 +40,8 @@ from oneleader.modelcheck.render.verdict_schema import (
     VerdictFile,
 )
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
-from oneleader.modelcheck.search.checks import describe_sizes
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import (
     Exploration,
     PropertyResult,

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Self
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
-from oneleader.modelcheck.native.checkpoint import OF_ITS_BEGINNING, WENT_ON
+from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.traces.shrink import SHORTENING_SECONDS, shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
@@ -31,13 +31,16 @@ class ReducingSearch:
     """
 
     def __init__(self, plain: Search, reduced: Callable[[frozenset[str]], Search], after: int, limits: Limits) -> None:
-        self._plain, self._reduced, self._after, self._limits = plain, reduced, after, limits
+        self._plain = plain
+        self._reduced = reduced
+        self._after = after
+        self._limits = limits
         self._exit_stack = ExitStack()
         self._last: RunningSearch | None = None
         self._traces: dict[Hit, Trace | None] = {}
         self._elapsed_seconds = 0.0
+        self.resume_remarks: tuple[str, ...] = ()
         self._remarks: tuple[str, ...] = ()
-        self._is_plain_again = False
 
     def __enter__(self) -> Self:
         return self
@@ -47,12 +50,7 @@ class ReducingSearch:
 
     @property
     def remarks(self) -> tuple[str, ...]:
-        last = () if self._last is None else self._last.remarks
-        # The second plain search resumes from a checkpoint of this same run, which is not worth reporting.
-        return (
-            *self._remarks,
-            *(remark for remark in last if not (self._is_plain_again and remark.startswith(WENT_ON))),
-        )
+        return (*self._remarks, *(() if self._last is None else self._last.remarks))
 
     def _run_search(self, search: Search, watch: Watch | None, max_states: int = 0) -> Outcome:
         """Close the previous search to free its memory, and run `search` in what remains of the shared time limit."""
@@ -68,27 +66,24 @@ class ReducingSearch:
         self._elapsed_seconds += time.monotonic() - start
         return outcome
 
-    def _trace(self, hit: Hit) -> Trace | None:
+    def _get_last(self) -> RunningSearch:
         assert self._last is not None
-        return self._last.trace(hit)
-
-    def _rerun_plain(self, watch: Watch | None) -> Outcome:
-        self._is_plain_again = True
-        return self._run_search(self._plain, watch)
+        return self._last
 
     def run(self, watch: Watch | None = None) -> Outcome:
         first = self._run_search(self._plain, watch, self._after)
+        # A second plain search resumes from a checkpoint of this same run, which is not worth reporting.
+        self.resume_remarks = self._get_last().resume_remarks
         if first.status is not Status.DEPTH:
             return first
-        self._remarks = tuple(remark for remark in self.remarks if remark.startswith(OF_ITS_BEGINNING))
         outcome = self._run_reduced(first, watch)
         if outcome is None:
-            self._remarks += (GIVEN_UP,)
-            outcome = self._rerun_plain(watch)
+            self._remarks = (GIVEN_UP,)
+            outcome = self._run_search(self._plain, watch)
         elif outcome.violations:
             outcome = self._minimize_counterexample(outcome, watch)
         else:
-            self._remarks = ()
+            self.resume_remarks = self._get_last().resume_remarks
         return replace(outcome, seconds=self._elapsed_seconds)
 
     def _run_reduced(self, first: Outcome, watch: Watch | None) -> Outcome | None:
@@ -101,8 +96,8 @@ class ReducingSearch:
         while True:
             try:
                 reduced = self._reduced(frozenset(hit.checked.name for hit in witnesses))
-            except KeyboardInterrupt:
-                return replace(first, status=Status.CANCELLED)
+            except STOP_ERRORS as error:
+                return replace(first, status=Status.from_error(error))
             outcome = self._run_search(reduced, watch)
             hits = tuple(hit for hit in outcome.hits if hit.checked != TOO_MUCH)
             if len(hits) == len(outcome.hits) or len(hits) > len(outcome.witnesses):
@@ -119,13 +114,15 @@ class ReducingSearch:
         attempted.
         """
         hit = outcome.violations[0]
-        if (trace := self._trace(hit)) is None:
+        if (trace := self._get_last().trace(hit)) is None:
             self._traces[hit] = None
             return outcome
         about = f"{hit.checked.name} (violated; looking for a shorter run)"
-        plain = self._rerun_plain(None if watch is None else lambda progress: watch(replace(progress, about=about)))
+        plain = self._run_search(
+            self._plain, None if watch is None else lambda progress: watch(replace(progress, about=about))
+        )
         for shortest in plain.violations[:1]:
-            self._traces[shortest] = self._trace(shortest)
+            self._traces[shortest] = self._get_last().trace(shortest)
             if self._traces[shortest] is not None:
                 return plain
         trace = shrink_trace(trace, hit.checked, SHORTENING_SECONDS)
@@ -136,4 +133,4 @@ class ReducingSearch:
 
     def trace(self, hit: Hit) -> Trace | None:
         """Return the trace of the first violation."""
-        return self._traces[hit] if hit in self._traces else self._trace(hit)
+        return self._traces[hit] if hit in self._traces else self._get_last().trace(hit)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from oneleader.modelcheck.base.outcome import Hit, Outcome, Status, bound_omission_probability, describe_probability
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
     LeadsToResult,
@@ -26,7 +27,7 @@ from oneleader.spec import protocol as ir
 
 
 def decide_exploration(
-    model: Model, outcome: Outcome, hit: Hit | None, trace: Trace | None, apart: bool
+    model: Model, outcome: Outcome, hit: Hit | None, trace: Trace | None, has_disjoint_quorums: bool, run: RunContext
 ) -> tuple[Answer, str]:
     if hit is not None:
         reason = f"{hit.checked.name}: violated after {hit.length} step{'' if hit.length == 1 else 's'}"
@@ -36,19 +37,16 @@ def decide_exploration(
         elif not hit.is_shortest:
             reason += "; a shorter counterexample may exist"
         return Answer.VIOLATED, reason
-    if apart:
+    if has_disjoint_quorums:
         return Answer.VIOLATED, f"{QUORUMS_INTERSECT}: violated"
     depth = outcome.depth
     if outcome.sampled is not None:
         summary = f"no violation found in {outcome.sampled.walks:,} random walks, which are not exhaustive"
-        return Answer.UNKNOWN, f"interrupted; {summary}" if outcome.status is Status.CANCELLED else summary
+        is_cut_short = outcome.status is Status.CANCELLED or (outcome.status is Status.TIME and run.is_expired)
+        return Answer.UNKNOWN, f"{describe_stop(outcome.status, run)}; {summary}" if is_cut_short else summary
     match outcome.status:
-        case Status.MEMORY:
-            return Answer.UNKNOWN, f"the memory limit was reached at depth {depth}"
-        case Status.TIME:
-            return Answer.UNKNOWN, f"the time limit was reached at depth {depth}"
-        case Status.CANCELLED:
-            return Answer.UNKNOWN, f"interrupted at depth {depth}"
+        case Status.MEMORY | Status.TIME | Status.CANCELLED:
+            return Answer.UNKNOWN, f"{describe_stop(outcome.status, run)} at depth {depth}"
         case Status.DISK:
             return Answer.UNKNOWN, f"the disk filled up or failed at depth {depth}"
         case Status.LOST:
@@ -64,7 +62,7 @@ def decide_exploration(
 
 
 def iter_property_results(
-    model: Model, outcome: Outcome, apart: bool, liveness: tuple[LivenessResult, ...]
+    model: Model, outcome: Outcome, has_disjoint_quorums: bool, liveness: tuple[LivenessResult, ...]
 ) -> Iterator[PropertyResult]:
     complete = outcome.status is Status.EXHAUSTED
     hits = {hit.checked.name: hit for hit in outcome.hits}
@@ -83,7 +81,7 @@ def iter_property_results(
         yield PropertyResult(item.name, kind, item.text, result, length, _list_excluded_faults(item.declared))
     is_selected = model.only is None or QUORUMS_INTERSECT in model.only
     if is_selected and any(True for _ in quorum_definitions(model)):
-        result = Result.VIOLATED if apart else Result.HOLDS
+        result = Result.VIOLATED if has_disjoint_quorums else Result.HOLDS
         yield PropertyResult(QUORUMS_INTERSECT, STANDARD, STANDARD_TEXTS[QUORUMS_INTERSECT], result)
     liveness_by_name = {liveness_result.claim.name: liveness_result for liveness_result in liveness}
     for declared in model.protocol.properties:
@@ -106,7 +104,7 @@ def _list_excluded_faults(declared: ir.Property | None) -> tuple[str, ...]:
 
 
 def with_futures(
-    liveness: tuple[LivenessResult, ...], answer: Answer, reason: str, is_spread: bool
+    liveness: tuple[LivenessResult, ...], answer: Answer, reason: str, is_spread: bool, run: RunContext = DEFAULT_RUN
 ) -> tuple[Answer, str]:
     """Combine the safety answer with the liveness results, and return the worst answer with its reason."""
     for result in liveness:
@@ -117,7 +115,7 @@ def with_futures(
             note = "liveness is checked only in this machine's memory"
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}; {note}"
         if result.stopped is not None:
-            return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}"
+            return Answer.UNKNOWN, f"{result.claim.name}: {describe_stop(result.stopped, run)}"
         if result.holds is None:
             limit = "" if result.stopped_later is None else f"; with higher bounds, {STOPPED[result.stopped_later]}"
             return Answer.UNKNOWN, f"{result.claim.name}: {result.describe()}{_format_bounds(result.bounds)}{limit}"
@@ -149,6 +147,11 @@ STOPPED = {
     Status.TIME: "the time limit was reached",
     Status.CANCELLED: "interrupted",
 }
+
+
+def describe_stop(status: Status, run: RunContext) -> str:
+    """Say why a search stopped. The deadline of the whole run is distinguished from the time limit of one search."""
+    return "the total time limit was reached" if status is Status.TIME and run.is_expired else STOPPED[status]
 
 
 def _format_steps(count: int) -> str:

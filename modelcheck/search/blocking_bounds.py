@@ -9,8 +9,9 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from oneleader.modelcheck.base.timeout import interrupt_after
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, limit_optimization
+from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE
+from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import iter_raisable_bounds
@@ -22,14 +23,15 @@ SECONDS = 5.0
 """The approximate time limit for the whole analysis."""
 
 
-def with_what_stops_it(protocol: Protocol, check: Check, verdict: Verdict, options: Options) -> Verdict:
+def add_blocking_bounds(protocol: Protocol, check: Check, verdict: Verdict, options: Options) -> Verdict:
     """Return the verdict, annotated with the raised bounds under which each uncovered item is reached."""
     uncovered = {*verdict.coverage.missing, *((name, 0) for name in verdict.coverage.unwitnessed)}
     if not uncovered:
         return verdict
     blocking_bounds: dict[tuple[str, int], str] = {}
-    # On Ctrl-C or timeout, return the verdict with whatever has been found so far.
-    with suppress(KeyboardInterrupt), interrupt_after(SECONDS), limit_optimization(QUICKLY_COMPILED):
+    run = replace(options.run, cache=NO_CACHE).within(SECONDS).limit_optimization(QUICKLY_COMPILED).quiet()
+    options = replace(options.with_run(run), checkpoint_directory=None, distribution=None)
+    with suppress(*STOP_ERRORS):  # The verdict is returned with whatever has been found so far.
         for row in check.rows:
             _probe_row(protocol, row, options, uncovered, blocking_bounds)
     return replace(verdict, coverage=replace(verdict.coverage, stopped_by=tuple(sorted(blocking_bounds.items()))))
@@ -52,22 +54,21 @@ def _probe_row(
         made_progress = False
         for item in iter_raisable_bounds(protocol, row, options, [0.0]):
             bound, higher, faults = item.higher(1)
-            probe_options = replace(options, limits=replace(options.limits, stop_at_violation=False), faults=faults)
+            probe_options = replace(options.with_limits(stop_at_violation=False), faults=faults)
             try:
                 probe_verdict = run_check(safety_only, Check(bound, (higher,)), probe_options)
             except (EngineUnavailableError, SpecError):
                 continue  # The raised bound is invalid, or too large for the engine.
             newly_covered = uncovered - blocking_bounds.keys() - _find_uncovered(protocol, probe_verdict)
-            if any(exploration.is_interrupted for exploration in probe_verdict.explorations):
-                blocking_bounds |= dict.fromkeys(newly_covered, ", ".join((*raised, bound)))
-                return
+            blocking_bounds |= dict.fromkeys(newly_covered, ", ".join((*raised, bound)))
+            probe_verdict.raise_if_interrupted()
+            options.run.check()
             if newly_covered:
                 # Keep this bound raised, so that items that depend on two bounds are found too.
-                raised = (*raised, bound)
+                raised += (bound,)
                 row = higher
                 options = replace(options, faults=faults)
                 made_progress = True
-                blocking_bounds |= dict.fromkeys(newly_covered, ", ".join(raised))
                 break
 
 

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field, replace
 from enum import Enum
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
-from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, compute_reductions, steps_commute
+from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.checkpoint import (
     BEGAN_ANEW,
@@ -30,7 +30,7 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
 from oneleader.modelcheck.native.fingerprints import bound_collision_probability
 from oneleader.modelcheck.native.partial_order.expand_trace import as_asked, expand_trace
-from oneleader.modelcheck.native.precompile import prepare, take_prepared
+from oneleader.modelcheck.native.precompile import find_reductions
 from oneleader.modelcheck.native.shard import add_sharding
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.tiers import precompile_specialized
@@ -103,8 +103,10 @@ def prepare_engine(
     choice: Choice,
     seconds: float = 0.0,
     checkpoint_directory: Path | None = None,
-    spread: Distribution | None = None,
+    distribution: Distribution | None = None,
+    *,
     state_limit: float = no_compiler.MAX_STATES,
+    run: RunContext = DEFAULT_RUN,
 ) -> Engine:
     """Prepare an engine for a model, falling back to the Python engine if that is allowed.
 
@@ -113,22 +115,28 @@ def prepare_engine(
         choice: The requested engine and reductions.
         seconds: The time limit of the search, or 0 for none.
         checkpoint_directory: The checkpoint directory, if any.
-        spread: The workers of a sharded search, if any.
+        distribution: The workers of a sharded search, if any.
         state_limit: The limit of the Python engine if no C compiler works. A time limit replaces it.
+        run: The run that can stop the analyses and the compiler.
 
     Raises:
         EngineUnavailableError: The native engine is unavailable, but was requested or is needed by an option.
     """
-    if checkpoint_directory is not None or spread is not None or choice.fingerprints is not None:
+    if checkpoint_directory is not None or distribution is not None or choice.fingerprints is not None:
         try:
             # Under a time limit, the analysis might find different reductions than the checkpoint uses.
             return prepare_native_engine(
-                model, choice, seconds if checkpoint_directory is None else 0.0, checkpoint_directory, spread
+                model,
+                choice,
+                seconds if checkpoint_directory is None else 0.0,
+                checkpoint_directory,
+                distribution,
+                run=run,
             )
         except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
-            if spread is None:
+            if distribution is None:
                 option = "--resume"
-            elif spread.team.where:
+            elif distribution.team.where:
                 option = "--on"
             else:
                 option = "--disk"
@@ -137,7 +145,7 @@ def prepare_engine(
     if choice.engine is EngineKind.PYTHON:
         return prepare_python_engine(model)
     try:
-        return prepare_native_engine(model, choice, seconds)
+        return prepare_native_engine(model, choice, seconds, run=run)
     except (CompilerNotFoundError, CompilationError) as problem:
         if choice.engine is EngineKind.NATIVE:
             raise EngineUnavailableError(str(problem)) from problem
@@ -166,7 +174,9 @@ def prepare_native_engine(
     choice: Choice,
     seconds: float = 0.0,
     checkpoint_directory: Path | None = None,
-    spread: Distribution | None = None,
+    distribution: Distribution | None = None,
+    *,
+    run: RunContext = DEFAULT_RUN,
 ) -> Engine:
     """Prepare the native engine. The time spent on finding reductions counts against the time limit.
 
@@ -176,19 +186,19 @@ def prepare_native_engine(
         UnsupportedModelError: The native engine cannot represent the model.
     """
     start = time.monotonic()
-    reductions = take_prepared(
-        ("reductions", model, choice, seconds), partial(_compute_reductions, model, choice, seconds)
-    )
+    reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, seconds, run)
     spent = time.monotonic() - start
     if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
-    plain = _compile_search(model, reductions, checkpoint_directory, spread)
+    plain = _compile_search(model, reductions, checkpoint_directory, distribution, run)
     after = choice.reduced_after if choice.reductions == ALL and steps_commute(model) else None
 
     def reduced(witnessed: frozenset[str]) -> Search:
         left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
         try:
-            return _compile_search(left, replace(reductions, partial_order=True), checkpoint_directory, spread)
+            return _compile_search(
+                left, replace(reductions, partial_order=True), checkpoint_directory, distribution, run
+            )
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -204,17 +214,13 @@ def prepare_native_engine(
     )
 
 
-def precompile_search(model: Model, choice: Choice) -> None:
+def precompile_search(model: Model, choice: Choice, run: RunContext) -> None:
     """Run the analyses of a later `prepare_native_engine` without a time limit, and start an optimized build.
 
     Raises CompilerNotFoundError or UnsupportedModelError.
     """
-    reductions = prepare(("reductions", model, choice, 0.0), partial(_compute_reductions, model, choice, 0.0))
-    precompile_specialized(emit(model, reductions).program)
-
-
-def _compute_reductions(model: Model, choice: Choice, seconds: float) -> Reductions:
-    return compute_reductions(_drop_unselected_properties(model), choice.reductions, seconds)
+    reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, 0.0, run, is_early=True)
+    precompile_specialized(emit(model, reductions).program, run)
 
 
 def _drop_unselected_properties(model: Model) -> Model:
@@ -226,29 +232,31 @@ def _drop_unselected_properties(model: Model) -> Model:
 
 
 def _compile_search(
-    model: Model, reductions: Reductions, checkpoint_directory: Path | None, spread: Distribution | None
+    model: Model,
+    reductions: Reductions,
+    checkpoint_directory: Path | None,
+    distribution: Distribution | None,
+    run: RunContext,
 ) -> Search:
     """Compile a model and return a factory for its search.
 
     Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.
     """
     emitted = emit(model, reductions)
-    if spread is not None:
-        native = compile_model(add_sharding(emitted))
-        other_variant = to_be_kept(emitted)
+    if distribution is not None:
+        native = compile_model(add_sharding(emitted), run=run)
     elif checkpoint_directory is not None:
-        native = compile_with_checkpoints(emitted)
-        other_variant = add_sharding(emitted)
+        native = compile_with_checkpoints(emitted, run)
     else:
         # A model that supports a proof has few reductions and a short time limit.
-        native = compile_tiered(emitted, expect_long_search=model.for_proofs)
-        other_variant = add_sharding(emitted)
+        native = compile_tiered(emitted, run, expect_long_search=model.for_proofs)
+    other_variant = add_sharding(emitted) if distribution is None else to_be_kept(emitted)
 
     def open_search(limits: Limits) -> NativeSearch | ShardedSearch:
-        if spread is not None:
+        if distribution is not None:
             from oneleader.modelcheck.sharded.search import ShardedSearch  # slow to import, and rarely needed
 
-            return ShardedSearch(native, limits, spread, checkpoint_directory)
+            return ShardedSearch(native, limits, distribution, checkpoint_directory)
         return (
             NativeSearch(native, limits)
             if checkpoint_directory is None
@@ -264,7 +272,7 @@ def _compile_search(
         )
         try:
             with open_search(limits) as running:
-                yield _NativeSearchAdapter(running, (BEGAN_ANEW,) if is_restarted else ())
+                yield _NativeSearchAdapter(running, is_restarted=is_restarted)
         except CheckpointError as problem:
             raise EngineUnavailableError(f"--resume: {problem}") from problem
 
@@ -274,14 +282,16 @@ def _compile_search(
 class _NativeSearchAdapter:
     """An adapter that converts the traces of a native search into traces of the reference semantics."""
 
-    def __init__(self, search: NativeSearch | ShardedSearch, remarks: tuple[str, ...]) -> None:
-        self._search, self._explorer, self._remarks = search, search.explorer, remarks
+    def __init__(self, search: NativeSearch | ShardedSearch, *, is_restarted: bool) -> None:
+        self._search = search
+        self._explorer = search.explorer
+        self.resume_remarks = (BEGAN_ANEW,) if is_restarted else search.resume_remarks
         self._raw_hits: dict[Hit, Hit] = {}
         """Maps each hit as reported to the caller to the hit that the POR search found."""
 
     @property
     def remarks(self) -> tuple[str, ...]:
-        return (*self._remarks, *self._search.remarks)
+        return self._search.remarks
 
     def run(self, watch: Watch | None = None) -> Outcome:
         try:

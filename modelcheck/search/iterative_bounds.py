@@ -8,12 +8,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 from typing import NamedTuple
 
-from oneleader.modelcheck.base.timeout import interrupt_after
-from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, Watch
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.diagnostics import SpecError
@@ -39,6 +40,13 @@ Raise = Callable[[int], RaisedLimit]
 """A function that raises a bound by an increment, and returns its description, the new row and the new faults."""
 
 
+class DimensionKind(Enum):
+    NUMBER = auto()
+    CHANNEL = auto()
+    COUNT = auto()
+    """A number of faults or of processes."""
+
+
 @dataclass
 class Dimension:
     """A bound that can be raised.
@@ -47,6 +55,7 @@ class Dimension:
     starting with the original check.
     """
 
+    kind: DimensionKind
     name: str
     at: str
     higher: Raise
@@ -82,17 +91,14 @@ def raise_bounds(
     check: Check,
     options: Options,
     seconds: float,
-    watch: Watch | None = None,
-    notify: Callable[[str], None] = lambda _: None,
 ) -> DeepeningResult:
     """Raise the bounds of a passing check, starting from its last row, for up to `seconds`.
 
     Liveness properties are not checked beyond the original bounds. A search that is running at the deadline is
-    interrupted; only the reconstruction of a counterexample may take longer. `notify` is called with each bound before
-    it is searched.
+    stopped; only the reconstruction of a counterexample may take longer.
     """
     start = time.monotonic()
-    end = start + seconds
+    run = options.run.within(seconds)
     safety_only = replace(
         protocol, properties=tuple(item for item in protocol.properties if item.kind not in LIVENESS_KINDS)
     )
@@ -105,43 +111,45 @@ def raise_bounds(
         return DeepeningResult(check.name, dimensions, violated, at, time.monotonic() - start, interrupted)
 
     while True:
-        remaining = end - time.monotonic()
-        candidates = [item for item in dimensions if not item.ended and item.expected < remaining * MAX_OVERRUN_FACTOR]
+        remaining = run.seconds_left
+        candidates = [
+            dimension
+            for dimension in dimensions
+            if not dimension.ended and dimension.expected < remaining * MAX_OVERRUN_FACTOR
+        ]
         if not candidates:
             return make_result()
         # The bounds take turns, because some can be raised forever at almost no cost.
-        item = min(candidates, key=lambda candidate: (len(candidate.seconds), candidate.expected))
-        bound, row, faults = item.higher(len(item.seconds))
+        dimension = min(candidates, key=lambda candidate: (len(candidate.seconds), candidate.expected))
+        bound, row, faults = dimension.higher(len(dimension.seconds))
         if max(row.sizes[0]) > MAX_SIZE:
-            item.ended = "that is the largest supported size"
+            dimension.ended = "that is the largest supported size"
             continue
-        notify(bound)
-        search_options = replace(options, limits=replace(options.limits, seconds=remaining), faults=faults)
-        item.ended = f"the search with {bound} did not finish"
+        search_options = replace(options.with_limits(seconds=remaining, run=run.labelled(bound)), faults=faults)
+        dimension.ended = f"the search with {bound} did not finish"
         search_start = time.monotonic()
-        with interrupt_after(remaining) as alarm:
-            try:
-                verdict = run_resumable_check(safety_only, Check(bound, (row,)), search_options, watch)
-            except KeyboardInterrupt:
-                return make_result(interrupted=not alarm.has_rung)
-            except (EngineUnavailableError, SpecError) as problem:
-                reason = problem.diagnostics[0].message if isinstance(problem, SpecError) else problem
-                item.ended = f"{bound} cannot be searched: {reason}"
-                continue
-        item.seconds.append(time.monotonic() - search_start)
+        try:
+            verdict = run_check(safety_only, Check(bound, (row,)), search_options)
+        except KeyboardInterrupt:
+            return make_result(interrupted=True)
+        except (EngineUnavailableError, SpecError) as problem:
+            reason = problem.diagnostics[0].message if isinstance(problem, SpecError) else problem
+            dimension.ended = f"{bound} cannot be searched: {reason}"
+            continue
+        dimension.seconds.append(time.monotonic() - search_start)
         if any(exploration.answer is Answer.VIOLATED for exploration in verdict.explorations):
             return make_result(verdict, bound)
-        if any(exploration.is_interrupted for exploration in verdict.explorations):
-            return make_result(interrupted=not alarm.has_rung)
+        if verdict.is_interrupted:
+            return make_result(interrupted=True)
         if any(exploration.answer is Answer.UNKNOWN for exploration in verdict.explorations):
             continue
-        item.ended = ""
-        item.reached = bound
-        if "<=" in bound and not _is_bound_exceeded(bound, verdict):
-            item.ended = "no run exceeds this bound"
+        dimension.ended = ""
+        dimension.reached = bound
+        if dimension.kind is not DimensionKind.COUNT and not _is_bound_exceeded(dimension.kind, verdict):
+            dimension.ended = "no run exceeds this bound"
 
 
-def _is_bound_exceeded(bound: str, verdict: Verdict) -> bool:
+def _is_bound_exceeded(kind: DimensionKind, verdict: Verdict) -> bool:
     """Return whether a channel bound or a numeric bound cut off any step.
 
     A bound on one number implies bounds on others, which are reported under their own names. So any numeric bound
@@ -149,8 +157,8 @@ def _is_bound_exceeded(bound: str, verdict: Verdict) -> bool:
     """
     outcomes = (exploration.outcome for exploration in verdict.explorations if exploration.outcome is not None)
     reached = {name for outcome in outcomes for name in outcome.reached}
-    links = {name for name in reached if name.startswith("channel <= ")}
-    return bool(links if bound.startswith("channel <= ") else reached - links)
+    links = {name for name in reached if is_channel_bound(name)}
+    return bool(links if kind is DimensionKind.CHANNEL else reached - links)
 
 
 def format_raised_bounds(result: DeepeningResult) -> Iterator[str]:
@@ -172,7 +180,7 @@ def format_raised_bounds(result: DeepeningResult) -> Iterator[str]:
 # Dimensions ----------------------------------------------------------------------------------------------------------
 
 
-def iter_raisable_bounds(protocol: Protocol, row: Row, options: Options, took: list[float]) -> Iterator[Dimension]:
+def iter_raisable_bounds(protocol: Protocol, row: Row, options: Options, durations: list[float]) -> Iterator[Dimension]:
     """Yield the bounds of a row that can be raised.
 
     Numeric, channel and fault bounds are raised at the row's smallest size, where searches are cheapest. Process counts
@@ -187,17 +195,38 @@ def iter_raisable_bounds(protocol: Protocol, row: Row, options: Options, took: l
     at = ", with " + " and ".join(f"{size} {kind.name}{'' if size == 1 else 's'}" for size, kind in kinds)
     for position, bound in enumerate(row.bounds):
         name = _format_bound(bound, protocol)
-        yield Dimension(name, at, _make_bound_raiser(protocol, smallest, faults, position), [min(took)], name)
+        yield Dimension(
+            DimensionKind.NUMBER,
+            name,
+            at,
+            _make_bound_raiser(protocol, smallest, faults, position),
+            [min(durations)],
+            name,
+        )
     if not network.is_growing_set:
         name = f"channel <= {row.channel or DEFAULT_CHANNEL}"
-        yield Dimension(name, at, _make_channel_raiser(smallest, faults), [min(took)], name)
+        yield Dimension(DimensionKind.CHANNEL, name, at, _make_channel_raiser(smallest, faults), [min(durations)], name)
     for position, fault in enumerate(faults):
         if fault.up_to is not None:
-            yield Dimension(str(fault), at, _make_fault_raiser(smallest, faults, position), [min(took)], str(fault))
+            yield Dimension(
+                DimensionKind.COUNT,
+                str(fault),
+                at,
+                _make_fault_raiser(smallest, faults, position),
+                [min(durations)],
+                str(fault),
+            )
     for position, (size, kind) in enumerate(zip(largest.sizes[0], protocol.kinds, strict=True)):
         if size > 1:
             name = f"{size} {kind.name}s"
-            yield Dimension(name, "", _make_size_raiser(largest, faults, position, kind.name), [took[-1]], name)
+            yield Dimension(
+                DimensionKind.COUNT,
+                name,
+                "",
+                _make_size_raiser(largest, faults, position, kind.name),
+                [durations[-1]],
+                name,
+            )
 
 
 def _make_channel_raiser(row: Row, faults: tuple[Fault, ...]) -> Raise:

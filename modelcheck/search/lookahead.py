@@ -8,6 +8,7 @@ from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Outcome
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.packed_graph import precompile_leads_to
 from oneleader.modelcheck.native.build import CompilerNotFoundError
@@ -31,13 +32,16 @@ MAX_MODELS_AHEAD = 3
 """The number of later models that are compiled in advance."""
 
 
-def precompile_ahead(model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice) -> None:
+def precompile_ahead(
+    model: Model, outcome: Outcome, later_models: Sequence[Model], choice: Choice, run: RunContext
+) -> None:
     """Start the builds that are needed after a successful safety search, in the order in which they are needed."""
     for start_build in _plan_builds(model, outcome, later_models, choice):
-        if not can_start_build():
+        if not can_start_build(run):
             return
         with suppress(CompilerNotFoundError, UnsupportedModelError):  # The search itself reports these.
-            prepare((start_build.func, start_build.args), start_build)  # An earlier model may have done so already.
+            # An earlier model may have done so already.
+            prepare((start_build.func, start_build.args), partial(start_build, run), run)
 
 
 def _plan_builds(
@@ -57,9 +61,9 @@ def _plan_builds(
                 yield partial(precompile_leads_to, other, claim, choice.reductions)
 
 
-def _precompile_size(model: Model, choice: Choice) -> None:
+def _precompile_size(model: Model, choice: Choice, run: RunContext) -> None:
     # The other reductions are run-time parameters, so their analyses can wait.
-    precompile_shared(emit(model, compute_reductions(model, choice.reductions & {SYMMETRY})).program)
+    precompile_shared(emit(model, compute_reductions(model, choice.reductions & {SYMMETRY})).program, run)
 
 
 def _estimate_added_processes(model: Model, following: Model) -> int:

@@ -10,7 +10,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import combinations
 
-from oneleader.modelcheck.search.checks import DEFAULT_CHANNEL, Options, run_check
+from oneleader.modelcheck.liveness.model_preparation import is_channel_bound
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import DEFAULT_CHANNEL
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Result
 from oneleader.spec.environment import is_covered
 from oneleader.spec.immutable import immutable
@@ -85,7 +87,7 @@ def find_minimal_faults(
 
 
 def _hit_channel_bound(exploration: Exploration) -> bool:
-    return exploration.outcome is not None and any(name.startswith("channel") for name in exploration.outcome.reached)
+    return exploration.outcome is not None and any(map(is_channel_bound, exploration.outcome.reached))
 
 
 def summarize_causes(causes: Causes, name: str) -> str:
@@ -124,7 +126,7 @@ def _check_row(
     active_faults = tuple(
         fault for fault in faults if str(fault) in subset and fault.kind not in _find_excluded_faults(row, options)
     )
-    limits = replace(options.limits, stop_at_violation=False)
+    limits = replace(options.limits, stop_at_violation=False, run=options.run.quiet())
     row_options = replace(options, network=network, faults=active_faults, only=frozenset({name}), limits=limits)
     return run_check(
         protocol, Check(name, (replace(row, channel=row.channel or DEFAULT_CHANNEL),)), row_options

@@ -17,16 +17,12 @@ from oneleader.modelcheck.native.build import (
     find_compilers,
     get_requested_compiler,
 )
-from oneleader.modelcheck.search.verdict import Exploration
+from oneleader.modelcheck.search.verdict import Exploration, PythonLimit
 from oneleader.modelcheck.semantics.model import Model
 
 MAX_STATES = 30_000
 MAX_STATES_FOR_LIVENESS = 1_000
 """A liveness check raises the bounds and crashes nodes, and takes about ten times as long as the safety search."""
-
-_NEXT_STEP = "use a C compiler, or pass --engine python to search without this limit"
-TOO_MANY_STATES = f"too many states for the Python engine; {_NEXT_STEP}"
-TOO_MANY_STATES_FOR_LIVENESS = f"too many states for the Python engine to check liveness; {_NEXT_STEP}"
 
 
 def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
@@ -67,10 +63,16 @@ def sort_by_size(models: list[Model]) -> list[Model]:
     return sorted(models, key=lambda model: (model.for_proofs, sum(model.sizes)))
 
 
-def reason_to_stop(model: Model, outcome: Outcome, state_limit: int) -> str | None:
+def find_reached_limit(model: Model, outcome: Outcome, state_limit: int) -> PythonLimit | None:
     """Return why a model is left undecided after a limited safety search, or None if the limits do not affect it."""
     if outcome.status is Status.DEPTH and outcome.states > state_limit:
-        return TOO_MANY_STATES
+        return PythonLimit.STATES
     if outcome.status is Status.EXHAUSTED and outcome.states > MAX_STATES_FOR_LIVENESS and liveness_properties(model):
-        return TOO_MANY_STATES_FOR_LIVENESS
+        return PythonLimit.LIVENESS_STATES
     return None
+
+
+def describe_limit(limit: PythonLimit) -> str:
+    purpose = " to check liveness" if limit is PythonLimit.LIVENESS_STATES else ""
+    next_step = "use a C compiler, or pass --engine python to search without this limit"
+    return f"too many states for the Python engine{purpose}; {next_step}"

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
+from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.semantics.explore import pause_garbage_collector
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.modelcheck.semantics.properties import FAILURE, is_hit_in_state, is_hit_in_step, list_checked_properties
@@ -26,6 +27,7 @@ class PythonSearch:
     The search ends with `Status.DEPTH`, even within a level, when it has more than `state_limit` states.
     """
 
+    resume_remarks: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
 
     def __init__(self, model: Model, limits: Limits, state_limit: float = math.inf) -> None:
@@ -47,18 +49,18 @@ class PythonSearch:
         try:
             with pause_garbage_collector():
                 status = self._search(start_time, watch)
-        except KeyboardInterrupt:
-            status = Status.CANCELLED
+        except STOP_ERRORS as error:
+            status = Status.from_error(error)
         return Outcome(
-            status,
-            len(self._parents),
-            self._steps,
-            tuple(self._levels),
-            tuple(self._hits[item.name] for item in self._items if item.name in self._hits),
-            frozenset(self._covered),
-            frozenset(self._reached),
-            time.monotonic() - start_time,
-            self._bytes,
+            status=status,
+            states=len(self._parents),
+            steps=self._steps,
+            levels=tuple(self._levels),
+            hits=tuple(self._hits[item.name] for item in self._items if item.name in self._hits),
+            covered=frozenset(self._covered),
+            reached=frozenset(self._reached),
+            seconds=time.monotonic() - start_time,
+            bytes=self._bytes,
         )
 
     def trace(self, hit: Hit) -> Trace:
@@ -89,7 +91,8 @@ class PythonSearch:
         frontier = [start.state]
         self._parents[start.state] = None
         self._check_state(start.state, 0)
-        last_report, deadline = start_time, start_time + (self.limits.seconds or math.inf)
+        last_report = start_time
+        deadline = min(start_time + (self.limits.seconds or math.inf), self.limits.run.deadline)
         while frontier:
             depth = len(self._levels)
             self._levels.append(len(frontier))
@@ -107,6 +110,7 @@ class PythonSearch:
                     return Status.DEPTH
                 if now - last_report > PROGRESS_SECONDS:
                     last_report = now
+                    self.limits.run.check()
                     self._bytes = len(self._parents) * _estimate_bytes(state)
                     if self.limits.memory_bytes and self._bytes > self.limits.memory_bytes:
                         return Status.MEMORY

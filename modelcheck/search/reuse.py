@@ -9,7 +9,6 @@ import hashlib
 import json
 import os
 import sys
-from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -18,6 +17,7 @@ from oneleader import IMPORT_TIME, __version__, modelcheck, spec
 from oneleader.modelcheck.base.earlier_runs import REUSE_VARIABLE, load_entry, store_entry
 from oneleader.modelcheck.checkpoint.serialization import digest, read, serialize
 from oneleader.modelcheck.native.build import identify_compilers
+from oneleader.modelcheck.search.options import Options
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.model import Model
 
@@ -27,25 +27,34 @@ TRUSTED_PACKAGES = ("networkx", "numpy", "z3-solver")
 """The dependencies that take part in deciding a property, so that fixing a bug in one could change a verdict."""
 
 
-def reuse_or_explore(
-    model: Model, options: object, explore: Callable[[], Exploration], remarked: Callable[[str], None] | None
-) -> Exploration:
-    """Return the stored exploration of a model, or call `explore()`. `options` must hold all of its other inputs."""
-    # The installation is not part of the key, so that a check that finds a violation need not identify it.
-    key = digest(("exploration", identify_compilers(), model, options))
-    shared = (model, model.protocol, *model.protocol.properties)
-    installation, _, text = (load_entry(key) or "").partition("\n")
-    if text and installation == _identify_installation():
-        if remarked is not None:
-            remarked(REUSE_REMARK)
-        stored: Exploration = read(json.loads(text), shared)
-        return stored
-    exploration = explore()
-    is_final = exploration.answer is Answer.HOLDS and not any(result.reached_limit for result in exploration.liveness)
-    if is_final and (current := _identify_installation()):
-        with suppress(TypeError, RecursionError):
-            store_entry(key, f"{current}\n{json.dumps(serialize(exploration, shared), separators=(',', ':'))}")
-    return exploration
+def is_reusable(options: Options) -> bool:
+    """Return whether a check is an exhaustive search in memory that has no checkpoints."""
+    is_in_memory = options.checkpoint_directory is None and options.distribution is None
+    return is_in_memory and options.sampling is None and not options.run.cache.is_active
+
+
+class EarlierRun:
+    """The entry of one exploration in the cache directory."""
+
+    def __init__(self, model: Model, options: Options) -> None:
+        # The installation is not part of the key, so that a check that finds a violation need not identify it.
+        self._key = digest(("exploration", identify_compilers(), model, options))
+        self._shared = (model, model.protocol, *model.protocol.properties)
+        self._is_loaded = False
+
+    def load(self) -> Exploration | None:
+        installation, _, text = (load_entry(self._key) or "").partition("\n")
+        self._is_loaded = bool(text) and installation == _identify_installation()
+        return read(json.loads(text), self._shared) if self._is_loaded else None
+
+    def save(self, exploration: Exploration) -> None:
+        is_final = exploration.answer is Answer.HOLDS and not any(
+            result.reached_limit for result in exploration.liveness
+        )
+        if is_final and not self._is_loaded and (installation := _identify_installation()):
+            with suppress(TypeError, RecursionError):
+                text = json.dumps(serialize(exploration, self._shared), separators=(",", ":"))
+                store_entry(self._key, f"{installation}\n{text}")
 
 
 def _identify_installation() -> str | None:

@@ -9,10 +9,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from oneleader.modelcheck.analysis.reductions import SYMMETRY, compute_reductions
+from oneleader.modelcheck.analysis.reductions import SYMMETRY
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.engine import Explorer, NativeSearch, NumberOverflowError
+from oneleader.modelcheck.native.precompile import find_reductions
 from oneleader.modelcheck.native.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
@@ -34,7 +36,7 @@ class Sampling:
     walks: int = 0
 
 
-def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling) -> Engine:
+def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling, run: RunContext) -> Engine:
     """Prepare an engine that runs random walks.
 
     Raises:
@@ -42,9 +44,9 @@ def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling) ->
     """
     if choice.engine is EngineKind.PYTHON:
         raise EngineUnavailableError("--sample needs the native engine")
-    reductions = compute_reductions(model, choice.reductions, ANALYSIS_SECONDS)
+    reductions = find_reductions(model, choice.reductions, ANALYSIS_SECONDS, run)
     try:
-        explorer = compile_walker(model, reductions)
+        explorer = compile_walker(model, reductions, run)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
         raise EngineUnavailableError(f"--sample needs the native engine: {problem}") from problem
 
@@ -61,6 +63,7 @@ def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling) ->
 class _RandomWalkSearch:
     """A search by random walks that shrinks a counterexample as soon as it finds one."""
 
+    resume_remarks: tuple[str, ...] = ()
     remarks: tuple[str, ...] = ()
 
     def __init__(self, explorer: Explorer, limits: Limits, sampling: Sampling) -> None:
@@ -79,7 +82,8 @@ class _RandomWalkSearch:
         hit = next(iter(result.outcome.violations), None)
         if hit is None:
             return result.outcome
-        trace = shrink_trace(reconstruct_trace(self._explorer, result.way, hit), hit.checked, SHORTENING_SECONDS)
+        seconds = min(SHORTENING_SECONDS, self._limits.run.seconds_left)
+        trace = shrink_trace(reconstruct_trace(self._explorer, result.way, hit), hit.checked, seconds)
         hit, self._trace = self._find_shorter_trace(replace(hit, length=len(trace)), trace, watch)
         return replace(result.outcome, hits=(*result.outcome.witnesses, hit))
 

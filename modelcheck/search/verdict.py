@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from enum import Enum
+from enum import Enum, auto
 from typing import Literal
 
 from oneleader.modelcheck.base.outcome import Outcome, Status
@@ -32,6 +32,13 @@ class Result(Enum):
     WITNESSED = "witnessed"
     NOT_WITNESSED = "no witness"
     UNDECIDED = "not decided"
+
+
+class PythonLimit(Enum):
+    """A limit of the Python engine that applies if there is no C compiler. See `no_compiler`."""
+
+    STATES = auto()
+    LIVENESS_STATES = auto()
 
 
 EngineName = Literal["native", "python", "none"]
@@ -75,6 +82,8 @@ class Exploration:
     remarks: tuple[str, ...] = ()
     liveness: tuple[LivenessResult, ...] = ()
     """The liveness results. Liveness is checked only if the safety search finds no violation."""
+    python_limit: PythonLimit | None = None
+    """The limit that left the model undecided, if any."""
 
     @property
     def has_shortest_run(self) -> bool:
@@ -134,6 +143,16 @@ class Verdict:
     @property
     def exit_status(self) -> int:
         return EXIT_STATUS[self.answer]
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Whether Ctrl-C or a cancellation ended one of the searches."""
+        return any(exploration.is_interrupted for exploration in self.explorations)
+
+    def raise_if_interrupted(self) -> None:
+        """Raise the KeyboardInterrupt that a search has caught, for callers that cannot use a partial verdict."""
+        if self.is_interrupted:
+            raise KeyboardInterrupt
 
     @property
     def not_decided(self) -> list[str]:

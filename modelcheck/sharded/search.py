@@ -17,7 +17,7 @@ from typing import Self, TypeVar
 import msgspec
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
-from oneleader.modelcheck.base.timeout import cancel_on_interrupt
+from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.checkpoint import WENT_ON, CheckpointError, get_checkpoint_path
 from oneleader.modelcheck.native.engine import Explorer, Words
 from oneleader.modelcheck.native.shard import ShardStatistics
@@ -60,29 +60,35 @@ class _SearchStoppedError(Exception):
 
 
 class ShardedSearch:
-    """One run of an explorer that was compiled `in_parts`. Use it as a context manager.
+    """One run of an explorer that was compiled with `add_sharding`. Use it as a context manager.
 
-    If `kept` is a directory, the search is checkpointed there and resumes from it; CheckpointError is raised if that
+    If `directory` is given, the search is checkpointed there and resumes from it; CheckpointError is raised if that
     fails. The memory limit applies to each machine and defaults to its free memory.
     """
 
     def __init__(
         self,
-        of: Explorer,
+        explorer: Explorer,
         limits: Limits,
-        spread: Distribution,
-        kept: Path | None = None,
+        distribution: Distribution,
+        directory: Path | None = None,
         every: float = CHECKPOINT_INTERVAL_SECONDS,
     ) -> None:
-        self.explorer, self._limits, self._spread, self._team, self._every = of, limits, spread, spread.team, every
+        self.explorer = explorer
+        self._limits = limits
+        self._run = limits.run
+        self._distribution = distribution
+        self._team = distribution.team
+        self._checkpoint_seconds = every
+        self.resume_remarks: tuple[str, ...] = ()
         self._remarks: tuple[str, ...] = ()
         self.traffic = Traffic()
         self._totals = Totals()
         """The results of the committed levels."""
         self._next: list[ShardStatistics] = []
         """Each worker's results for the level in progress."""
-        self._journal = None if kept is None else self._open_journal(kept)
-        self._holding = ReplicaMap(self._team, self._task, self._journal, self._tick)
+        self._journal = None if directory is None else self._open_journal(directory)
+        self._replicas = ReplicaMap(self._team, self._task, self._journal, self._tick)
         self._is_cancelled = self._is_repaired = False
         self._began = self._last_checkpoint = self._last_report = time.monotonic()
         self._watch: Callable[[Progress], None] | None = None
@@ -98,7 +104,7 @@ class ShardedSearch:
         try:
             if (note := journal.read_last_note()) is not None:
                 self._totals = msgspec.json.decode(note, type=Totals)
-                self._remarks += (f"{WENT_ON} {len(self._totals.levels) - 1}",)
+                self.resume_remarks = (f"{WENT_ON} {len(self._totals.levels) - 1}",)
         except CheckpointError:
             journal.close()
             raise
@@ -108,7 +114,7 @@ class ShardedSearch:
         return self
 
     def __exit__(self, *_: object) -> None:
-        with cancel_on_interrupt(lambda: None):
+        with intercept_interrupts(lambda: None):
             self._team.dismiss()
             if self._journal is not None:
                 self._journal.close()
@@ -117,7 +123,7 @@ class ShardedSearch:
         places, text = self._team.places, self.explorer.emitted.text
         sharers = sum(place.machine == places[worker].machine for place in places)
         threads, memory = places[worker].threads, self._limits.memory_bytes
-        return Task(text, worker, len(places), threads, memory, sharers, self._spread.folder)
+        return Task(text, worker, len(places), threads, memory, sharers, self._distribution.folder)
 
     def cancel(self) -> None:
         """Ask the search to stop. This is thread-safe."""
@@ -125,9 +131,9 @@ class ShardedSearch:
 
     def _tick(self) -> None:
         now = time.monotonic()
-        if self._is_cancelled:
+        if self._is_cancelled or self._run.is_cancelled:
             raise _SearchStoppedError(Status.CANCELLED)
-        if self._limits.seconds and now - self._began > self._limits.seconds:
+        if self._run.is_expired or (self._limits.seconds and now - self._began > self._limits.seconds):
             raise _SearchStoppedError(Status.TIME)
         if self._watch is not None and self._totals.levels and now - self._last_report > PROGRESS_INTERVAL_SECONDS:
             self._last_report, levels = now, self._totals.levels
@@ -140,7 +146,7 @@ class ShardedSearch:
         """
         self._watch = watch
         self._began = time.monotonic()
-        with cancel_on_interrupt(self.cancel):
+        with intercept_interrupts(self.cancel):
             try:
                 status = self._retry_on_worker_loss(self._search_levels)
             except _SearchStoppedError as stop:
@@ -150,7 +156,8 @@ class ShardedSearch:
             except OSError as error:
                 status = Status.DISK
                 self._remarks += (f"states could not be written to or read from disk: {error.strerror}",)
-            seconds, self._watch = time.monotonic() - self._began, None
+            seconds = time.monotonic() - self._began
+            self._watch = None
             totals = self._totals.add_level(self._next) if self._next else self._totals
             if self._limits.stop_at_violation and totals.is_violated(self.explorer.emitted):
                 status = Status.VIOLATION
@@ -158,22 +165,26 @@ class ShardedSearch:
         return totals.outcome(self.explorer.emitted, status, seconds, self._memory_bytes)
 
     def _retry_on_worker_loss(self, work: Callable[[], T]) -> T:
-        losses, farthest, is_lost = 0, 0, False
+        losses = farthest = 0
+        is_lost = False
         while True:
             try:
                 if is_lost:
                     lost = self._team.replace_lost(self._tick)
-                    self._holding.lose(lost)
+                    self._replicas.lose(lost)
                     self._lost += len(lost)
-                if not self._is_repaired and not self._holding.restore_workers(self._totals.levels):
-                    self._totals, self._restarts = Totals(), self._restarts + 1
+                if not self._is_repaired and not self._replicas.restore_workers(self._totals.levels):
+                    self._totals = Totals()
+                    self._restarts += 1
                 self._is_repaired = True
                 return work()
             except WorkerLostError:
                 depth = len(self._totals.levels)
                 losses = 1 if depth > farthest else losses + 1
                 farthest = max(depth, farthest)
-                self._next, self._is_repaired, is_lost = [], False, True
+                self._next = []
+                self._is_repaired = False
+                is_lost = True
                 if losses == MAX_WORKER_FAILURES:
                     raise _SearchStoppedError(Status.LOST) from None
 
@@ -192,9 +203,9 @@ class ShardedSearch:
                 self._totals = msgspec.structs.replace(totals, levels=totals.levels[:-1])
                 self._next = []
                 return Status.VIOLATION if totals.is_violated(emitted) else Status.EXHAUSTED
-            self._holding.add([part.fresh for part in self._next])
+            self._replicas.add([part.fresh for part in self._next])
             self._totals, self._next = totals, []
-            if time.monotonic() - self._last_checkpoint >= self._every:
+            if time.monotonic() - self._last_checkpoint >= self._checkpoint_seconds:
                 self._checkpoint()
         return Status.DEPTH
 
@@ -275,7 +286,7 @@ class ShardedSearch:
         def walk_back() -> None:
             while len(self._totals.levels) < depth:  # Recompute the levels that were lost with their workers.
                 self._search_level()
-                self._holding.add([part.fresh for part in self._next])
+                self._replicas.add([part.fresh for part in self._next])
                 self._totals = self._totals.add_level(self._next)
             while len(path) <= depth:
                 workers = range(len(self._team.places))
@@ -283,8 +294,9 @@ class ShardedSearch:
                 path.append(min(state for state in self._team.results(requests, self._tick) if state is not None))
 
         self._is_cancelled = False
+        self._run = self._run.without_deadline()
         self._began = time.monotonic()
-        with cancel_on_interrupt(self.cancel):
+        with intercept_interrupts(self.cancel):
             try:
                 self._retry_on_worker_loss(walk_back)
             except (_SearchStoppedError, MemoryError, OSError):

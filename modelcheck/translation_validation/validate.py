@@ -60,10 +60,10 @@ def find_differences(
     """
     if mismatches := [*check_package(protocol, texts, names, runtime)]:
         return tuple(Difference("package", "", 0, what) for what in mismatches)
-    with open_z3_pool(1) as aside:  # Run the solver on the side, or it would intercept Ctrl-C.
+    with open_z3_pool() as aside:  # Run the solver on the side, or it would intercept Ctrl-C.
 
         def solve(text: str) -> list[SolverResponse]:
-            return aside.submit(ask, text, seconds).result()
+            return aside.call(ask, text, seconds)
 
         return tuple(
             difference

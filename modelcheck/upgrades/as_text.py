@@ -7,7 +7,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.render.labels import label_property
 from oneleader.modelcheck.render.report import describe_bounds, describe_model_faults, describe_network
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.modelcheck.upgrades.check import ScenarioResult, Upgrade, get_violated_property

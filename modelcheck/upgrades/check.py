@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.analysis.reductions import REBASED
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.search.checks import Options, Watch
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.modelcheck.traces.trace import Trace
@@ -116,7 +115,6 @@ def ask(
     back: bool,
     freely: bool,
     stop: bool = False,
-    watch: Watch | None = None,
     begins: Begins = lambda _: None,
 ) -> Upgrade:
     """Check whether a cluster can be upgraded from `old` to `new`.
@@ -134,7 +132,7 @@ def ask(
     def check_scenario(first: Protocol, second: Protocol, way: UpgradeMode, label: str) -> ScenarioResult:
         begins(label)
         cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), way)
-        return ScenarioResult(cluster, run_resumable_check(cluster.protocol, cluster.check, options, watch))
+        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, options))
 
     if stop:
         if len(new.kinds) > 1:

@@ -7,15 +7,15 @@ the final proof is about the mixed cluster's own spec.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
 from oneleader.modelcheck.upgrades.renaming import Renaming, apply_renaming
 from oneleader.spec import syntax
@@ -29,8 +29,6 @@ CLAUSE_SEARCH_SECONDS = 5.0
 """The time in seconds to search for a false clause. Missing one can slow down the proof or make it fail."""
 WANTED = ProofOptions(sizes=(None,), search_seconds=300.0)
 
-Tell = Callable[[str], None]
-
 
 @immutable
 class ProofAttempt:
@@ -40,8 +38,8 @@ class ProofAttempt:
     reason: str = ""
 
 
-def prove_upgrade(cluster: MixedCluster, notify: Tell) -> ProofAttempt:
-    """Try to prove token safety for a mixed cluster, passing progress to `notify`.
+def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> ProofAttempt:
+    """Try to prove token safety for a mixed cluster.
 
     Raises MissingSolverError or UnprovableError.
     """
@@ -51,8 +49,8 @@ def prove_upgrade(cluster: MixedCluster, notify: Tell) -> ProofAttempt:
         (succession.old, cluster.renaming),
         (succession.new, Renaming(local=cluster.renaming.local)),
     ):
-        notify(f"proving {spec.name} on its own")
-        proof = prove(spec, WANTED, notify)
+        run.report(f"proving {spec.name} on its own")
+        proof = prove(spec, WANTED, run)
         if not proof.proved:
             return ProofAttempt(
                 cluster.protocol, f"{spec.name} on its own could not be proved for any number of processes"
@@ -61,12 +59,12 @@ def prove_upgrade(cluster: MixedCluster, notify: Tell) -> ProofAttempt:
             name, text = _split_name(apply_renaming(item, renaming))
             clauses.setdefault(text, name if name not in clauses.values() else f"{name}_of_{spec.name}")
     candidates = {name: f"invariant {name}{text}" for text, name in clauses.items()}
-    notify("selecting the invariant clauses that hold for both specs")
-    while (refuted := _find_refuted_clause(cluster, candidates)) is not None:
+    run.report("selecting the invariant clauses that hold for both specs")
+    while (refuted := _find_refuted_clause(cluster, candidates, run)) is not None:
         del candidates[refuted]
-    notify("proving the mixed cluster")
+    run.report("proving the mixed cluster")
     whole = _add_clauses(cluster, candidates)
-    proof = prove(whole, WANTED, notify)
+    proof = prove(whole, WANTED, run)
     if not proof.proved:
         return ProofAttempt(cluster.protocol, f"no invariant was found that implies {', '.join(proof.unproved)}")
     return ProofAttempt(proof.protocol)
@@ -90,11 +88,11 @@ def _add_clauses(cluster: MixedCluster, clauses: dict[str, str]) -> Protocol:
     return append_user_clauses(cluster.protocol, Source("invariant", "\n\n".join(clauses.values()) + "\n"))
 
 
-def _find_refuted_clause(cluster: MixedCluster, clauses: dict[str, str]) -> str | None:
+def _find_refuted_clause(cluster: MixedCluster, clauses: dict[str, str], run: RunContext) -> str | None:
     """Return the name of a clause that a bounded search refutes, or None."""
     whole = _add_clauses(cluster, clauses)
-    options = Options(Limits(seconds=CLAUSE_SEARCH_SECONDS), only=frozenset(clauses))
-    for exploration in run_resumable_check(whole, cluster.check, options).explorations:
+    options = Options(Limits(seconds=CLAUSE_SEARCH_SECONDS, run=run), only=frozenset(clauses))
+    for exploration in run_check(whole, cluster.check, options).explorations:
         if exploration.is_interrupted:
             raise KeyboardInterrupt
         if exploration.trace is not None and exploration.trace.violation is not None:

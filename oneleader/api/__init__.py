@@ -16,7 +16,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from oneleader.api.checking import CheckResult, check
     from oneleader.api.comparing import CompareResult, compare
-    from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError, OneleaderError
+    from oneleader.api.errors import (
+        CancelledError,
+        CodeValidationError,
+        InputError,
+        MissingDependencyError,
+        OneleaderError,
+    )
     from oneleader.api.exporting import ExportResult, export
     from oneleader.api.generating import GenerateResult, generate
     from oneleader.api.loading import load, parse
@@ -27,6 +33,7 @@ if TYPE_CHECKING:
     from oneleader.spec.protocol import Protocol
 
 __all__ = [
+    "CancelledError",
     "CheckResult",
     "CodeValidationError",
     "CompareResult",
@@ -55,7 +62,7 @@ __all__ = [
 _NAMES_BY_MODULE = {
     "api.checking": ("CheckResult", "check"),
     "api.comparing": ("CompareResult", "compare"),
-    "api.errors": ("CodeValidationError", "InputError", "MissingDependencyError", "OneleaderError"),
+    "api.errors": ("CancelledError", "CodeValidationError", "InputError", "MissingDependencyError", "OneleaderError"),
     "api.exporting": ("ExportResult", "export"),
     "api.generating": ("GenerateResult", "generate"),
     "api.loading": ("load", "parse"),

@@ -5,30 +5,25 @@
 
 from __future__ import annotations
 
-import os
-import time
 from collections.abc import Callable, Collection, Sequence
-from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
-from functools import partial
+from itertools import zip_longest
+from threading import Event
 from typing import Any
 
-from oneleader.api.errors import InputError, public, require_positive
+from oneleader.api.errors import InputError, make_run, public, require_positive
 from oneleader.api.results import Counterexample, Progress, Result, ignore
-from oneleader.modelcheck.base import outcome
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
-from oneleader.modelcheck.search.blocking_bounds import with_what_stops_it
-from oneleader.modelcheck.search.checks import Options, Watch, build_interrupted_verdict, describe_sizes
+from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
-from oneleader.modelcheck.search.resume import run_resumable_check
-from oneleader.modelcheck.search.total_time import run_until
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
-from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.immutable import immutable
@@ -114,6 +109,8 @@ def check(
     fairness: str | None = None,
     timed: str | None = None,
     seconds: float | None = None,
+    jobs: int | None = None,
+    cancel: Event | None = None,
     progress: Progress = ignore,
 ) -> CheckResult:
     """Explore every reachable state within the spec's bounds, and return the shortest counterexample if there is one.
@@ -127,51 +124,36 @@ def check(
         faults: Faults to use instead of the spec's, such as `"crash up to 2"`.
         fairness: Fairness assumptions to use instead of the spec's.
         timed: Timing assumptions that extend or replace the spec's, such as `"drift 1 in 20"`.
-        seconds: A time limit for the whole call, after which the answer is unknown. Outside the main thread, it
-            limits each search instead.
+        seconds: A time limit for the whole call, after which the answer is unknown.
+        jobs: The number of cores to use. By default, all of them are used.
+        cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress several times a second.
 
     Raises:
         InputError: An argument names a check or a property that the spec does not have.
         SpecError: An argument in the spec language is malformed, or the check leaves a number unbounded.
+        CancelledError: `cancel` was set.
     """
     require_positive("seconds", seconds)
-    deadline = None if seconds is None else time.monotonic() + seconds
+    run = make_run(progress, jobs, cancel).within(seconds)
     plan = plan_checks(
         protocol, checks, within, properties, network=network, faults=faults, fairness=fairness, timed=timed
     )
-    limits = outcome.Limits(threads=os.cpu_count() or 1, seconds=seconds or 0.0)
-    plan = replace(plan, options=replace(plan.options, limits=limits), deadline=deadline)
-    result = run_checks(plan, Listener(progress=lambda: nullcontext(progress)))
-    if any(map(was_interrupted, result.verdicts)):
-        raise KeyboardInterrupt
+    options = plan.options.with_limits(threads=run.jobs, seconds=seconds or 0.0)
+    result = run_checks(replace(plan, options=options), run)
+    for verdict in result.verdicts:
+        verdict.raise_if_interrupted()
     return result
 
 
 @immutable
 class CheckPlan:
-    """A validated request. `deadline` is a time of `time.monotonic`; `beyond_seconds` is the time for larger bounds."""
+    """A validated request. `beyond_seconds` is the time for larger bounds."""
 
     protocol: Protocol
     checks: tuple[Check, ...]
     options: Options
-    deadline: float | None = None
     beyond_seconds: float = 0.0
-
-
-@immutable
-class Listener:
-    """The callbacks of `run_checks`.
-
-    Attributes:
-        progress: Returns a context that lasts for one check and provides a progress callback.
-        on_verdict: Receives the verdict of each planned check as soon as it is known.
-        on_remark: Receives notes about the engine, such as a missing C compiler.
-    """
-
-    progress: Callable[[], AbstractContextManager[Progress]] = lambda: nullcontext(ignore)
-    on_verdict: Callable[[Verdict], None] = ignore
-    on_remark: Callable[[str], None] = ignore
 
 
 def plan_checks(
@@ -198,42 +180,39 @@ def plan_checks(
     return CheckPlan(protocol, selected, options)
 
 
-@allow_precompilation()
-def run_checks(plan: CheckPlan, listener: Listener = Listener()) -> CheckResult:
-    """Run the planned checks until one is violated. After Ctrl-C, return the partial result."""
-    protocol, options = plan.protocol, plan.options
+def run_checks(
+    plan: CheckPlan,
+    run: RunContext,
+    on_verdict: Callable[[Verdict], None] = ignore,
+    on_remark: Callable[[str], None] = ignore,
+) -> CheckResult:
+    """Run the planned checks until one is violated, and then raise the bounds if that was requested.
 
-    def run_one(check: Check, watch: Watch) -> Verdict:
-        earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
-        remaining = replace(options, python_states=count_python_states(earlier))
-        next_check = next(iter(plan.checks[len(verdicts) + 1 :]), None)
-        verdict = run_resumable_check(
-            protocol, check, remaining, watch, listener.on_remark, reuse=is_reuse_enabled(), next_check=next_check
-        )
-        if was_interrupted(verdict):
-            return verdict
-        return with_what_stops_it(protocol, check, verdict, replace(options, kept=None, spread=None))
-
+    After Ctrl-C, return the partial result. `on_verdict` receives each verdict as soon as it is known, and `on_remark`
+    receives notes about the engine, such as a missing C compiler.
+    """
+    protocol = plan.protocol
     verdicts: list[Verdict] = []
-    for check in plan.checks:
-        with listener.progress() as progress:
-            unstarted = partial(build_interrupted_verdict, protocol, check, options)
+    beyond = None
+    with allow_precompilation(run) as shared_run:
+        options = plan.options.with_run(shared_run)
+        for check, next_check in zip_longest(plan.checks, plan.checks[1:]):
+            earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
+            remaining = replace(options, python_states=count_python_states(earlier))
             try:
-                verdicts.append(run_until(plan.deadline, partial(run_one, check, _watch_search(progress)), unstarted))
+                verdict = run_check(
+                    protocol, check, remaining, on_remark=on_remark, reuse=is_reuse_enabled(), next_check=next_check
+                )
             except EngineUnavailableError as problem:
                 raise InputError(str(problem)) from None
-        listener.on_verdict(verdicts[-1])
-        if verdicts[-1].answer is Answer.VIOLATED or was_interrupted(verdicts[-1]):
-            break
-    beyond = None
-    if plan.beyond_seconds and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
-        seconds = plan.beyond_seconds
-        if plan.deadline is not None:
-            seconds = min(seconds, max(plan.deadline - time.monotonic(), 0.001))
-        with listener.progress() as progress:
-            beyond = raise_bounds(
-                protocol, verdicts[-1], plan.checks[-1], options, seconds, _watch_search(progress), progress
+            verdicts.append(
+                verdict if verdict.is_interrupted else add_blocking_bounds(protocol, check, verdict, options)
             )
+            on_verdict(verdicts[-1])
+            if verdict.answer is Answer.VIOLATED or verdict.is_interrupted:
+                break
+        if plan.beyond_seconds and all(verdict.answer is Answer.HOLDS for verdict in verdicts):
+            beyond = raise_bounds(protocol, verdicts[-1], plan.checks[-1], options, plan.beyond_seconds)
     return CheckResult(verdicts, len(plan.checks), beyond)
 
 
@@ -267,11 +246,6 @@ def select_properties(protocol: Protocol, names: Sequence[str]) -> frozenset[str
     return frozenset(names) or None
 
 
-def was_interrupted(verdict: Verdict) -> bool:
-    """Return whether Ctrl-C ended one of the verdict's searches."""
-    return any(exploration.is_interrupted for exploration in verdict.explorations)
-
-
 def find_counterexample(verdict: Verdict) -> Counterexample | None:
     """Return the run that a verdict is based on, if it has one."""
     return next(
@@ -282,24 +256,3 @@ def find_counterexample(verdict: Verdict) -> Counterexample | None:
 
 def _as_names(names: Sequence[str]) -> Sequence[str]:
     return (names,) if isinstance(names, str) else tuple(names)
-
-
-def _watch_search(progress: Progress) -> Watch:
-    """Return a callback that formats the progress of a search as one line."""
-    start: tuple[Model, float, int] | None = None  # the current search, with its first time and number of states
-
-    def watch(model: Model, search: outcome.Progress) -> None:
-        nonlocal start
-        now = time.monotonic()
-        states = search.states
-        if start is None or start[0] is not model or states < start[2]:
-            start = model, now, states
-        if search.about:
-            how_far = f"{search.about}: {states:,} states"
-        else:
-            how_far = f"{states:,} states, frontier {search.frontier:,}, depth {search.depth}"
-            if now > start[1]:  # A rate needs two samples.
-                how_far += f", {(states - start[2]) / (now - start[1]):,.0f} states/s"
-        progress(f"{describe_sizes(model)}: {how_far}, {search.bytes / 2**20:,.0f} MiB")
-
-    return watch

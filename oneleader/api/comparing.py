@@ -6,6 +6,7 @@ import io
 import math
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 from os import PathLike
 from pathlib import Path
@@ -16,6 +17,7 @@ from rich.console import Console
 from oneleader.api.errors import InputError, public, require_child_processes, require_positive
 from oneleader.api.generating import build_package
 from oneleader.api.results import Progress, Result, ignore
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.runtime.durations import DurationError, parse_duration, parse_duration_range
@@ -107,6 +109,7 @@ def compare(
     jobs: int | None = None,
     cluster: str | None = None,
     checkpoints: Path | None = None,
+    context: RunContext = DEFAULT_RUN,
     progress: Progress = ignore,
     on_tolerance: Callable[[str], None] = ignore,
 ) -> CompareResult:
@@ -135,6 +138,7 @@ def compare(
         jobs: The number of cores to use. By default, all of them are used.
         cluster: The address of a Ray cluster for the simulations.
         checkpoints: The directory of `--resume`. Only the command line uses this.
+        context: The run that the comparison is a part of. Only the command line uses this.
         progress: Called with a line of progress.
         on_tolerance: Called with the first part of the table, before the simulations have finished.
 
@@ -163,14 +167,15 @@ def compare(
     world = _build_world(protocol, delay, round_trips, store, loss)
     durations = parse_timers(protocol, timers or {})
     given = Assumptions(_within(protocol, row), availability, world, durations, Plan(trials, seed), samples)
-    request = Request(protocol, nodes, row, given, layouts, seconds, memory_bytes, prove, jobs, cluster, checkpoints)
+    request = Request(protocol, nodes, row, given, layouts, seconds, memory_bytes, prove, cluster, checkpoints)
+    run = replace(context, jobs=jobs or context.jobs, report=progress)
     files = build_package(protocol, PACKAGE, "oneleader.runtime").files
 
     def report_tolerance(partial: Comparison) -> None:
         on_tolerance(_join_lines(format_tolerance(partial)))
 
     try:
-        return CompareResult(run_comparison(request, files, progress, report_tolerance))
+        return CompareResult(run_comparison(request, files, run, report_tolerance))
     except EngineUnavailableError as problem:
         raise InputError(str(problem)) from None
 

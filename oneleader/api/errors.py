@@ -5,8 +5,10 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 from functools import wraps
+from threading import Event
 from typing import ParamSpec, TypeVar
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import Protocol
 
@@ -15,6 +17,7 @@ R = TypeVar("R")
 
 RUNTIME_TYPES: dict[str, type | tuple[type, ...]] = {
     "Protocol": Protocol,
+    "Event": Event,
     "str": str,
     "int": int,
     "float": (int, float),
@@ -44,6 +47,10 @@ class MissingDependencyError(OneleaderError):
     """A solver is not installed. The message names the extra to install. The command line exits with status 3."""
 
 
+class CancelledError(OneleaderError):
+    """The `cancel` event of a call was set. The call has ended its workers and removed its temporary files."""
+
+
 class CodeValidationError(OneleaderError):
     """The generated code could not be proved equivalent to the spec. The command line exits with status 1.
 
@@ -62,6 +69,13 @@ def require_positive(argument: str, seconds: float | None) -> None:
         raise InputError("expected more than 0 seconds", argument)
 
 
+def make_run(progress: Callable[[str], None], jobs: int | None = None, cancel: Event | None = None) -> RunContext:
+    """Return the context of one call of the API. Raises InputError."""
+    if jobs is not None and jobs < 1:
+        raise InputError("expected 1 or more", "jobs")
+    return RunContext(cancellation=cancel, jobs=jobs or DEFAULT_RUN.jobs, report=progress)
+
+
 def require_child_processes() -> None:
     """Raise OneleaderError if this process is not allowed to start workers."""
     from multiprocessing import current_process  # slow to import, and `check` does not need it
@@ -74,7 +88,7 @@ def require_child_processes() -> None:
 
 
 def public(function: Callable[P, R]) -> Callable[P, R]:
-    """Make a function of the API reject arguments of the wrong type, and locate the errors in a spec."""
+    """Make a function of the API reject arguments of the wrong type, and convert the exceptions of the core."""
     signature = inspect.signature(function)
 
     @wraps(function)
@@ -87,6 +101,10 @@ def public(function: Callable[P, R]) -> Callable[P, R]:
                 raise InputError(f"expected {annotation}, not {type(value).__name__}{hint}", name)
         try:
             return function(*args, **kwargs)
+        except KeyboardInterrupt:
+            if isinstance(cancel := kwargs.get("cancel"), Event) and cancel.is_set():
+                raise CancelledError(f"{function.__name__} was cancelled") from None
+            raise
         except SpecError as problem:
             name = problem.source.name
             lines = (

@@ -7,7 +7,8 @@ from typing import Any, Literal
 
 from oneleader.api.errors import InputError, public
 from oneleader.codegen.instance import describe_omission
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance

@@ -4,46 +4,40 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from os import PathLike
 from pathlib import Path
+from threading import Event
 from typing import Any, Literal
 
 from oneleader import __version__
-from oneleader.api.errors import InputError, MissingDependencyError, public, require_child_processes, require_positive
+from oneleader.api.errors import (
+    InputError,
+    MissingDependencyError,
+    make_run,
+    public,
+    require_child_processes,
+    require_positive,
+)
 from oneleader.api.results import Counterexample, Progress, Result, ignore
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
-from oneleader.modelcheck.checkpoint.result_cache import is_keeping
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof.as_text import describe_proof
-from oneleader.modelcheck.proof.attempts import count_proved_sizes
 from oneleader.modelcheck.proof.certificate.consistency import verify_only_invariants_added
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, check_output_directory, save_certificate
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after, enforce_deadline
-from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
 from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
-from oneleader.modelcheck.proof.prove import (
-    ProofOptions,
-    append_user_clauses,
-    make_unattempted_proof,
-    prove_from_stored,
-)
-from oneleader.modelcheck.proof.prove import prove as prove_sizes
-from oneleader.modelcheck.proof.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.recovery.schedule import list_recovers
+from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
-from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
-from oneleader.modelcheck.proof.suggestions import suggest_clauses
+from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, PROVED, UNKNOWN, VIOLATED, proof_to_json
-from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.modelcheck.semantics.timed import with_time
+from oneleader.spec.immutable import immutable
 from oneleader.spec.overrides import parse_faults, parse_network
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.text_file import TextDecodeError, read_text
 
@@ -109,10 +103,14 @@ class ProofResult(Result):
             InputError: No size was proved, or the directory holds other files.
             OSError: The files cannot be written.
         """
+        self.save_certificate(Path(directory), make_run(progress), keep_cnf=keep_cnf)
+
+    def save_certificate(self, directory: Path, run: RunContext, *, keep_cnf: bool) -> None:
+        """Do the work of `write_certificate` as a part of `run`."""
         if self.answer == VIOLATED or not self.proof.is_certifiable:
             raise InputError("no size was proved, so there is no certificate to write")
-        reject_foreign_directory(Path(directory))
-        save_certificate(self.proof, Path(directory), __version__, progress, CertificateOptions(clauses=keep_cnf))
+        reject_foreign_directory(directory)
+        save_certificate(self.proof, directory, __version__, run, CertificateOptions(clauses=keep_cnf))
 
     def to_json(self) -> dict[str, Any]:
         wrong = self.wrong or ProofFailure(None, "", False)
@@ -141,6 +139,8 @@ def prove(
     faults: str | None = None,
     query_seconds: float = 10.0,
     search_seconds: float = 600.0,
+    jobs: int | None = None,
+    cancel: Event | None = None,
     progress: Progress = ignore,
 ) -> ProofResult:
     """Find an inductive invariant, and prove the safety properties with no bound on terms, steps or messages.
@@ -157,32 +157,81 @@ def prove(
         faults: Faults to assume instead of the spec's, such as `"crash up to 2"`.
         query_seconds: The time limit for each solver query.
         search_seconds: The time limit for the searches for an invariant and a counterexample together.
+        jobs: The number of cores to use. By default, all of them are used.
+        cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress.
 
     Raises:
         InputError: An argument is invalid, a given clause is false, or proofs do not support the spec.
         SpecError: The clauses, or an argument in the spec language, are malformed.
         MissingDependencyError: A solver is not installed.
+        CancelledError: `cancel` was set.
     """
+    plan = plan_proof(
+        protocol,
+        sizes=sizes,
+        clauses=clauses,
+        search=search,
+        use_stored=use_stored,
+        network=network,
+        faults=faults,
+        query_seconds=query_seconds,
+        search_seconds=search_seconds,
+    )
+    return run_proof(plan, make_run(progress, jobs, cancel))
+
+
+@immutable
+class ProofPlan:
+    """A validated request. `extended` is the spec with the declarations from the file `clauses`."""
+
+    protocol: Protocol
+    extended: Protocol
+    clauses: str | PathLike[str] | None
+    options: ProofOptions
+    use_stored: bool
+
+
+def plan_proof(
+    protocol: Protocol,
+    *,
+    sizes: object,
+    clauses: str | PathLike[str] | None,
+    search: bool,
+    use_stored: bool,
+    network: str | None,
+    faults: str | None,
+    query_seconds: float,
+    search_seconds: float,
+) -> ProofPlan:
+    """Validate the arguments of `prove`."""
     require_child_processes()
     extended = protocol if clauses is None else _add_clauses(protocol, Path(clauses))
     require_positive("query_seconds", query_seconds)
     require_positive("search_seconds", search_seconds)
-    wanted = ProofOptions(
-        _validate_sizes(sizes),
-        None if network is None else parse_network(network, extended, "<network>"),
-        None if faults is None else parse_faults(faults, extended, "<faults>"),
-        search,
-        query_seconds,
+    options = ProofOptions(
+        sizes=_validate_sizes(sizes),
+        network=None if network is None else parse_network(network, extended, "<network>"),
+        faults=None if faults is None else parse_faults(faults, extended, "<faults>"),
+        search=search,
+        seconds=query_seconds,
         search_seconds=search_seconds,
-        search_deadline=deadline_after(search_seconds),
     )
-    with_time(extended, wanted.network or extended.network, extended.faults if wanted.faults is None else wanted.faults)
+    with_time(
+        extended, options.network or extended.network, extended.faults if options.faults is None else options.faults
+    )
+    return ProofPlan(protocol, extended, clauses, options, use_stored)
+
+
+def run_proof(plan: ProofPlan, run: RunContext) -> ProofResult:
+    """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
+    protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
     began = time.monotonic()
-    explored: list[Verdict] = []
+    task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored)
     try:
-        proof, wrong = _prove_or_refute(protocol, extended, wanted, explored, progress, use_stored=use_stored)
+        proof, wrong = prove_or_refute(task, run)
         if wrong is None or not wrong.is_real:
+            run.check()
             proof = replace(proof, guarantees=prove_guarantees(protocol))
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
@@ -191,9 +240,9 @@ def prove(
         raise MissingDependencyError(str(problem)) from None
     proof = replace(proof, original=protocol, beside=tuple(replace(part, original=protocol) for part in proof.beside))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
-    warnings = counterexamples.warn_about_dead_code(explored) if is_any_proved else ()
+    warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
     if wrong is None or not wrong.is_real:
-        warnings += counterexamples.warn_about_other_sizes(explored)
+        warnings += counterexamples.warn_about_other_sizes(task.verdicts)
     result = ProofResult(proof, wrong, time.monotonic() - began, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
@@ -210,87 +259,6 @@ def reject_foreign_directory(directory: Path) -> None:
         check_output_directory(directory)
     except FileExistsError as problem:
         raise InputError(str(problem)) from None
-
-
-def _prove_or_refute(
-    original: Protocol,
-    protocol: Protocol,
-    wanted: ProofOptions,
-    explored: list[Verdict],
-    progress: Progress,
-    *,
-    use_stored: bool,
-) -> tuple[Proof, ProofFailure | None]:
-    """Alternate between looking for a counterexample and for a proof.
-
-    `protocol` is `original` with the user's clauses. The verdicts of the checks are appended to `explored`.
-    """
-
-    def explore(spec: Protocol, checks: Sequence[Check]) -> ProofFailure | None:
-        seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, wanted.search_seconds)
-        with suppress(DeadlineExceededError), enforce_deadline(deadline_after(wanted.search_seconds / 2)):
-            return counterexamples.explore_requested_sizes(
-                make_unattempted_proof(spec, wanted), wanted.sizes, seconds, checks, explored.append
-            )
-        return None
-
-    # A resumed proof must repeat the steps of the interrupted one.
-    reuse = use_stored and is_reuse_enabled() and not is_keeping()
-    partial_proofs: list[Proof] = []
-    if wanted.search:
-        # Most wrong specs fail within the bounds of their own checks, which is much cheaper than a failed proof.
-        progress("model-checking the spec first")
-        wrong = explore(protocol, protocol.checks[:1])
-        proof = None
-        is_reused = False
-        if wrong is None and use_stored:
-            require_solvers()
-            previous = load_previous_invariant(protocol) if reuse else ()
-            stored = prove_from_stored(protocol, wanted, progress, previous, partial_proofs.append)
-            is_reused = stored is not None and stored.found == previous
-            proof = None if stored is None else add_recovery(stored, wanted, progress)
-        # The answer must not depend on an earlier run, so its invariant replaces only the search.
-        if wrong is None and (proof is None or is_reused or _needs_more_checks(proof, explored)):
-            # Clauses about messages disable reductions, so the larger checks run without the user's clauses.
-            wrong = explore(original, original.checks[1:])
-        if wrong is not None:
-            return make_unattempted_proof(protocol, wanted), wrong
-        if proof is not None:
-            return proof, None
-
-    found_with_more_nodes: list[ProofFailure] = []
-
-    def is_wrong() -> bool:
-        seconds = counterexamples.PREFLIGHT_CHECK_SECONDS
-        with suppress(DeadlineExceededError), enforce_deadline(wanted.until):
-            if violation := counterexamples.explore_larger_checks(
-                make_unattempted_proof(protocol, wanted), wanted.sizes, seconds, progress
-            ):
-                found_with_more_nodes.append(violation)
-        return bool(found_with_more_nodes)
-
-    require_solvers()
-    proof = prove_sizes(protocol, replace(wanted, is_wrong=is_wrong), progress)
-    if proof.was_out_of_time:
-        proof = replace(max([proof, *partial_proofs], key=count_proved_sizes), was_out_of_time=True)
-    if proof.proved:
-        proof = add_recovery(proof, wanted, progress)
-        if reuse and proof.found:
-            save_invariant(protocol, format_clauses(proof.found))
-        return proof, None
-    if found_with_more_nodes:
-        return proof, found_with_more_nodes[0]
-    wrong = counterexamples.explain_failed_proof(proof, wanted, progress)
-    is_final = proof.was_out_of_time or (wrong is not None and wrong.is_real)
-    if wrong is not None:
-        wrong = replace(wrong, suggestion=suggest_clauses(wrong, wanted, progress))
-    return proof if is_final else add_recovery(proof, wanted, progress), wrong
-
-
-def _needs_more_checks(proof: Proof, explored: Sequence[Verdict]) -> bool:
-    """Return whether the later checks could still reveal a dead end, or run code that the first one did not."""
-    has_open_goal = any(claim.name in proof.not_decided for claim in list_recovers(proof.original))
-    return not proof.proved or has_open_goal or any(verdict.coverage.missing for verdict in explored)
 
 
 def _add_clauses(protocol: Protocol, file: Path) -> Protocol:

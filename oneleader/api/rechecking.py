@@ -7,8 +7,16 @@ from os import PathLike
 from pathlib import Path
 from typing import Any
 
-from oneleader.api.errors import InputError, MissingDependencyError, public, require_child_processes, require_positive
+from oneleader.api.errors import (
+    InputError,
+    MissingDependencyError,
+    make_run,
+    public,
+    require_child_processes,
+    require_positive,
+)
 from oneleader.api.results import Progress, Result, ignore
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.as_text import describe_recheck
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
@@ -17,8 +25,6 @@ from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, Size
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.proof.verdict_json import EXIT_STATUS, recheck_answer, recheck_to_json
 from oneleader.spec.protocol import Protocol
-
-SOLVER_PROCESSES = 2
 
 
 class RecheckResult(Result):
@@ -77,18 +83,27 @@ def recheck(
         MissingDependencyError: cvc5 is not installed. The `recheck` extra provides it.
         OSError: A file cannot be read or written.
     """
+    return run_recheck(
+        Path(certificate), protocol, query_seconds, None if proofs is None else Path(proofs), make_run(progress)
+    )
+
+
+def run_recheck(
+    certificate: Path, protocol: Protocol | None, query_seconds: float, proofs: Path | None, run: RunContext
+) -> RecheckResult:
+    """Do the work of `recheck` as a part of `run`."""
     require_child_processes()
     require_positive("query_seconds", query_seconds)
 
     def report_size(size: SizeCheckResult) -> None:
         if size.obligations:
             refutations = f", {size.refutations} SAT proofs verified" if size.refutations else ""
-            progress(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed{refutations}")
+            run.report(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed{refutations}")
 
-    solving = Cvc5Options(query_seconds, SOLVER_PROCESSES, None if proofs is None else Path(proofs))
+    solving = Cvc5Options(query_seconds, run, proofs)
     began = time.monotonic()
     try:
-        rechecked = recheck_directory(Path(certificate), protocol, solving, report_size)
+        rechecked = recheck_directory(certificate, protocol, solving, report_size)
     except (InvalidCertificateError, FileExistsError) as problem:
         raise InputError(str(problem)) from None
     except MissingSolverError as problem:

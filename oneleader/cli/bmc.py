@@ -17,12 +17,13 @@ from oneleader.cli.formats import CHART
 from oneleader.cli.options.checking import BmcOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ProgressCallback, ReplayMismatchError, search
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
@@ -45,12 +46,12 @@ def run(request: BmcOptions) -> None:
     except MissingSolverError as error:
         print(f"oneleader: {error}", file=sys.stderr)
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
-    with checkpoint_command(request.resume, "bmc", protocol.source.sha256):
-        _search_and_report(protocol, settings, request)
+    with checkpoint_command(request.resume, "bmc", protocol.source.sha256) as checkpoint:
+        _search_and_report(protocol, settings, request, checkpoint.run)
 
 
 def _search_and_report(
-    protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions
+    protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions, context: RunContext
 ) -> None:
     start_time = time.monotonic()
     instances: list[Instance] = []
@@ -58,7 +59,9 @@ def _search_and_report(
         seconds_left = (
             None if request.seconds is None else max(request.seconds - (time.monotonic() - start_time), 0.001)
         )
-        instance = _search_instance(setting, Limits(request.depth, seconds_left, request.induction), only, request)
+        instance = _search_instance(
+            setting, Limits(request.depth, seconds_left, request.induction, context), only, request
+        )
         is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
         pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
         instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import time
@@ -11,7 +12,7 @@ from functools import partial
 
 from click.exceptions import Exit
 
-from oneleader.api.checking import CheckPlan, Listener, find_counterexample, plan_checks, run_checks, was_interrupted
+from oneleader.api.checking import CheckPlan, find_counterexample, plan_checks, run_checks
 from oneleader.cli.annotations import annotate_verdict
 from oneleader.cli.batch import BatchInterruptedError, Emit, run_for_each_spec
 from oneleader.cli.console import (
@@ -28,7 +29,7 @@ from oneleader.cli.distribution import open_distribution
 from oneleader.cli.formats import CHART
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.checking import CheckOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.analysis.reductions import (
     ALL,
@@ -41,8 +42,9 @@ from oneleader.modelcheck.analysis.reductions import (
 )
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.render.report import report
-from oneleader.modelcheck.search.checks import Options, RemarkCallback
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import POR_THRESHOLD_STATES, Choice, EngineKind
+from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.sampling import Sampling
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
@@ -61,7 +63,7 @@ SAMPLED_SECONDS = 60.0
 
 def run(request: CheckOptions) -> None:
     """Run the requested checks on each spec, and exit with the status of the worst verdict."""
-    deadline = None if request.total_seconds is None else time.monotonic() + request.total_seconds
+    deadline = time.monotonic() + (math.inf if request.total_seconds is None else request.total_seconds)
     single_only = {"--trace": request.trace, "--resume": request.resume}
     run_for_each_spec(
         (request.spec, *request.more_specs),
@@ -71,27 +73,25 @@ def run(request: CheckOptions) -> None:
     )
 
 
-def _run(request: CheckOptions, deadline: float | None, emit: Emit) -> None:
+def _run(request: CheckOptions, deadline: float, emit: Emit) -> None:
     if request.trace is not None and (request.trace.is_dir() or not request.trace.parent.is_dir()):
         fail(
             f"--trace: cannot write to {request.trace}; expected a file in an existing directory"
         )  # fail before the search rather than after it
     protocol = read(request.spec)
-    plan = _build_plan(protocol, request, deadline)
+    plan = _build_plan(protocol, request)
     printed_remarks: set[str] = set()
     remark = make_remark_printer(printed_remarks)
     if request.memory is not None and not request.memory[-1].isalpha() and plan.options.limits.memory_bytes < 2**20:
         remark(f"--memory: a number without a unit means bytes; did you mean {request.memory}M?")
     with (
         checkpoint_command(request.resume, "check", protocol.source.sha256) as checkpoint,
-        open_distribution(request, plan.options.limits.threads, remark) as spread,
+        open_distribution(request, plan.options.limits.threads, remark) as distribution,
     ):
-        options = replace(plan.options, kept=request.resume, spread=spread)
-        listener = Listener(
-            partial(progress_line, request.progress), partial(_report, request, options, remark), remark
-        )
-        with exit_on_error():
-            result = run_checks(replace(plan, options=options), listener)
+        options = replace(plan.options, checkpoint_directory=request.resume, distribution=distribution)
+        with exit_on_error(), report_progress(checkpoint.run.until(deadline), request.progress) as context:
+            on_verdict = partial(_report, request, options, remark)
+            result = run_checks(replace(plan, options=options), context, on_verdict, remark)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
         # A counterexample in another format is for programs, so nothing else is printed with it.
@@ -108,13 +108,14 @@ def _run(request: CheckOptions, deadline: float | None, emit: Emit) -> None:
         )
         may_be_shorter = any(not hit.is_shortest for outcome in outcomes for hit in outcome.violations)
         checkpoint.has_more_to_do = may_be_shorter or (request.beyond is not None and bool(result))
-        is_interrupted = any(map(was_interrupted, result.verdicts)) or bool(result.beyond and result.beyond.interrupted)
+        is_interrupted = any(verdict.is_interrupted for verdict in result.verdicts)
+        is_interrupted |= result.beyond is not None and result.beyond.interrupted
         raise (BatchInterruptedError if is_interrupted else Exit)(result.exit_status)
 
 
 def _report(request: CheckOptions, options: Options, remark: RemarkCallback, verdict: Verdict) -> None:
     """Print the counterexample of one check, and its details if they were requested, as soon as they are known."""
-    if was_interrupted(verdict):
+    if verdict.is_interrupted:
         # A second Ctrl-C must not discard the partial verdict.
         signal.signal(signal.SIGINT, signal.SIG_IGN)
     if not request.as_json:
@@ -127,7 +128,7 @@ def _report(request: CheckOptions, options: Options, remark: RemarkCallback, ver
             if request.verbose and (request.format == CHART or not counterexample):
                 print(report(verdict))
     annotate_verdict(verdict)
-    if options.spread is None:
+    if options.distribution is None:
         for advice in (
             line for exploration in verdict.explorations for line in _suggest_memory_options(exploration, options)
         ):
@@ -149,7 +150,7 @@ def _suggest_memory_options(exploration: Exploration, options: Options) -> Itera
     ):
         yield "pass --reduce-after 1000 to start partial-order reduction before memory runs out"
     instead = "" if options.choice.fingerprints is None else " instead of --hash-compaction"
-    resume_note = "" if options.kept is None else "; it cannot resume a checkpoint made without --disk"
+    resume_note = "" if options.checkpoint_directory is None else "; it cannot resume a checkpoint made without --disk"
     yield f"pass --disk DIR{instead} to spill to disk when memory runs out{resume_note}"
 
 
@@ -168,7 +169,7 @@ def _parse_extra_seconds(text: str | None) -> float:
     return seconds
 
 
-def _build_plan(protocol: Protocol, request: CheckOptions, deadline: float | None) -> CheckPlan:
+def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
     """Translate the command-line options into a plan, or exit with status 2."""
     if request.within is not None and request.checks:
         fail("--within cannot be combined with --check, because it replaces the spec's checks")
@@ -195,7 +196,9 @@ def _build_plan(protocol: Protocol, request: CheckOptions, deadline: float | Non
             fairness=request.fairness,
             timed=request.timed,
         )
-    limits = Limits(threads, parse_memory(request.memory), seconds, request.depth)
+    limits = Limits(
+        threads=threads, memory_bytes=parse_memory(request.memory), seconds=seconds, max_depth=request.depth
+    )
     options = replace(plan.options, limits=limits, choice=_choose_engine(request), sampling=sampling)
     if request.resume is not None and (request.sample or request.engine == EngineKind.PYTHON.value):
         fail(
@@ -207,7 +210,7 @@ def _build_plan(protocol: Protocol, request: CheckOptions, deadline: float | Non
     liveness = {declared.name for declared in protocol.properties if declared.kind in LIVENESS_KINDS}
     if request.sample and options.only is not None and options.only <= liveness:
         fail(f"--sample cannot check the liveness property `{min(options.only)}`; remove --sample or --property")
-    return replace(plan, options=options, deadline=deadline, beyond_seconds=_parse_extra_seconds(request.beyond))
+    return replace(plan, options=options, beyond_seconds=_parse_extra_seconds(request.beyond))
 
 
 def _choose_engine(request: CheckOptions) -> Choice:

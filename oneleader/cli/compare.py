@@ -41,7 +41,7 @@ def run(request: CompareOptions) -> None:
     protocol = read(request.spec)
     _validate_outputs(request)
     is_streaming = not (request.as_json or request.verbose)
-    with checkpoint_command(request.resume, "compare", protocol.source.sha256):
+    with checkpoint_command(request.resume, "compare", protocol.source.sha256) as checkpoint:
         with exit_on_error(), exit_on_cluster_error(request.on), progress_line(request.progress) as progress:
             result = compare(
                 protocol,
@@ -65,6 +65,7 @@ def run(request: CompareOptions) -> None:
                 jobs=request.jobs,
                 cluster=request.on,
                 checkpoints=request.resume,
+                context=checkpoint.run,
                 progress=progress,
                 on_tolerance=partial(_print_early, progress) if is_streaming else ignore,
             )

@@ -16,13 +16,15 @@ from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.diff.alignment import IncomparableError, find_shared_variables, iter_aligned_models
 from oneleader.modelcheck.diff.as_json import differences_to_json
 from oneleader.modelcheck.diff.as_text import SizeComparison, report
 from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
 from oneleader.modelcheck.native.checkpoint import CheckpointError
-from oneleader.modelcheck.search.checks import Options, describe_sizes
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.diagnostics import suggest_name
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
@@ -37,18 +39,20 @@ def run(request: DiffOptions) -> None:
         fail("--time: expected more than 0 seconds")
     old, new = read(request.old), read(request.new)
     observed = _select_observed_variables(old, new, request.observe)
-    with checkpoint_command(request.resume, "diff", old.source.sha256, new.source.sha256):
+    with checkpoint_command(request.resume, "diff", old.source.sha256, new.source.sha256) as checkpoint:
         try:
-            _diff(old, new, observed, request)
+            _diff(old, new, observed, request, checkpoint.run)
         except CheckpointError as error:
             fail(f"--resume: {error}")
 
 
-def _diff(old: Protocol, new: Protocol, observed: tuple[Variable, ...], request: DiffOptions) -> None:
+def _diff(
+    old: Protocol, new: Protocol, observed: tuple[Variable, ...], request: DiffOptions, context: RunContext
+) -> None:
     names = _choose_display_names(request.old, request.new)
     comparisons: list[SizeComparison] = []
     with exit_on_error(), progress_line(request.progress) as show_progress:
-        options = _build_options(new, request)
+        options = _build_options(new, request).with_run(context)
         for two in _build_model_pairs(old, new, request, options, observed):
             watch = _make_progress_callback(show_progress, describe_sizes(two.mine))
             new_result = search(two, options.limits, watch, request.resume)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from oneleader.cli.options.checking import CheckOptions
 from oneleader.cli.progress import progress_line
 from oneleader.modelcheck.base.memory import is_in_memory
 from oneleader.modelcheck.base.ray_cluster import LOCAL, ClusterError, connect_to_cluster, is_address, list_machines
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.engines import EngineKind
 
 if TYPE_CHECKING:
@@ -20,6 +22,13 @@ if TYPE_CHECKING:
 
 LOCAL_WORKERS = 2
 MAX_WORKERS = 1000
+
+
+def limit_jobs(run: RunContext, jobs: int | None) -> RunContext:
+    """Apply `--jobs`, which defaults to all cores. Exit with status 2 if it is invalid."""
+    if jobs is not None and jobs < 1:
+        fail("--jobs: expected 1 or more")
+    return replace(run, jobs=jobs or run.jobs)
 
 
 @contextmanager

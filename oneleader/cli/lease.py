@@ -16,8 +16,9 @@ from oneleader.api.results import ignore
 from oneleader.cli.console import fail, handle_output_errors, make_remark_printer, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.checking import LeaseOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.resume import checkpoint_command
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.verdict import BAD_INPUT
 from oneleader.spec.text_file import MAX_FILE_BYTES, TextDecodeError, decode_text, read_text
 from oneleader.tools.lease.analysis import Analysis
@@ -41,9 +42,9 @@ STANDARD_INPUT = Path("-")
 
 
 def run(options: LeaseOptions) -> None:
-    with checkpoint_command(options.resume, "lease", options.elector):
+    with checkpoint_command(options.resume, "lease", options.elector) as checkpoint:
         try:
-            status = _analyze_and_print(options)
+            status = _analyze_and_print(options, checkpoint.run)
         except SettingsError as error:
             fail(_escape(str(error)))
         except UndecidedError as error:
@@ -52,18 +53,18 @@ def run(options: LeaseOptions) -> None:
         raise Exit(status)
 
 
-def _analyze_and_print(options: LeaseOptions) -> int:
+def _analyze_and_print(options: LeaseOptions, saving: RunContext) -> int:
     elector = KUBERNETES if options.elector == KUBERNETES.name else ELECTORS[options.elector]
     _reject_foreign_options(options)
     overrides = _parse_overrides(options)
     settings = replace(elector.defaults, **overrides, drift=parse_drift(options.drift))
     if options.file is not None:
-        with progress_line(options.progress) as on_progress:
-            reports = list(_analyze_file(options.file, settings, overrides, on_progress))
+        with report_progress(saving, options.progress) as context:
+            reports = list(_analyze_file(options.file, settings, overrides, context))
         return _print_reports(reports, options.as_json)
     print_answers = ignore if options.as_json else _make_answer_printer(elector)
-    with progress_line(options.progress) as on_progress:
-        analysis = _analyze(options, settings, on_progress, print_answers)
+    with report_progress(saving, options.progress) as context:
+        analysis = _analyze(options, settings, context, print_answers)
     print_answers(analysis)
     if options.as_json:
         with handle_output_errors():
@@ -117,12 +118,12 @@ def _parse_overrides(options: LeaseOptions) -> dict[str, Any]:
 
 
 def _analyze(
-    options: LeaseOptions, settings: Settings, on_progress: Callable[[str], None], on_answer: Callable[[Analysis], None]
+    options: LeaseOptions, settings: Settings, context: RunContext, on_answer: Callable[[Analysis], None]
 ) -> Analysis:
     remark = make_remark_printer()
     if options.elector == KUBERNETES.name:
-        on_progress("checking for split brain")
-        return analyze_client_go(settings, remark)
+        context.report("checking for split brain")
+        return analyze_client_go(settings, remark, context)
     elector = ELECTORS[options.elector]
     if elector.clamp(settings.duration) != settings.duration and not options.exact_ttl:
         ttl = format_duration(settings.duration)
@@ -130,16 +131,15 @@ def _analyze(
             remark(f"{ttl} is outside the server's default limits; pass --exact-ttl if your server grants it")
         else:
             remark(f"{elector.adjustment}; assuming that your server accepts {ttl}")
-    return analyze_ttl(elector, settings, options.exact_ttl, on_progress, remark, on_answer)
+    return analyze_ttl(elector, settings, options.exact_ttl, context, remark, on_answer)
 
 
 def _analyze_file(
-    file: Path, base: Settings, overrides: Mapping[str, int], on_progress: Callable[[str], None]
+    file: Path, base: Settings, overrides: Mapping[str, int], context: RunContext
 ) -> Iterator[ProgramReport]:
     name = "standard input" if file == STANDARD_INPUT else str(file)
-    scan = find_programs(_read(file, name), name)
-    remark = make_remark_printer()
-    analyze = cache(lambda settings: analyze_client_go(settings, remark))
+    scan, remark = find_programs(_read(file, name), name), make_remark_printer()
+    analyze = cache(lambda settings: analyze_client_go(settings, remark, context))
     for note in scan.notes:
         remark(_escape(note))
     for program in scan.programs:
@@ -152,7 +152,7 @@ def _analyze_file(
             continue
         for note in program.notes:
             remark(_escape(note))
-        on_progress(_escape(f"checking {program.name or name}"))
+        context.report(_escape(f"checking {program.name or name}"))
         try:
             yield report.with_analysis(analyze(settings))
         except SettingsError as error:

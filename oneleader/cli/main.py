@@ -24,6 +24,7 @@ from oneleader import __version__, format_install_command
 from oneleader.cli.options.builder import build_command
 from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
+from oneleader.modelcheck.base.signals import unwind_on_sigterm
 
 COMMANDS: Mapping[str, str] = {
     "check": "checking.CheckOptions",
@@ -63,7 +64,9 @@ MODULES = {"try": "try_elector"}
 """The modules of commands whose names are Python keywords."""
 
 INTERACTIVE_COMMANDS = frozenset({"demo", "explore", "fence", "lsp", "run", "try"})
-"""The commands that run until they are stopped or share the terminal with another program, and so show no timer."""
+"""The commands that run until they are stopped or share the terminal with another program.
+
+They show no timer, and decide for themselves what SIGTERM means."""
 
 GC_THRESHOLD_OBJECTS = 200_000
 """The allocations between garbage collections. With Python's default, they take an eighth of the time of a proof."""
@@ -82,7 +85,10 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             or getattr(options, "quiet", False)
             or getattr(options, "progress", None) is False
         )
-        with nullcontext() if is_silent else show_status_when_slow(f"running {name}"):
+        with (
+            nullcontext() if name in INTERACTIVE_COMMANDS else unwind_on_sigterm(),
+            nullcontext() if is_silent else show_status_when_slow(f"running {name}"),
+        ):
             import_module(f"oneleader.cli.{module}").run(options)
 
     return run

@@ -46,11 +46,11 @@ def run(request: MutateOptions) -> None:
     options = Options(
         Limits(memory_bytes=get_default_memory_limit()),
         only=only,
-        kept=request.resume,
+        checkpoint_directory=request.resume,
         recovery_prover=ScheduleProver(),
     )
     with checkpoint_command(request.resume, "mutate", protocol.source.sha256) as checkpoint:
-        survey = _test_mutants(protocol, checks, options, core, request)
+        survey = _test_mutants(protocol, checks, options.with_run(checkpoint.run), core, request)
         checkpoint.has_more_to_do = _is_incomplete(survey)
         _report_and_exit(survey, request)
 

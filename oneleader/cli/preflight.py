@@ -12,8 +12,9 @@ from click.exceptions import Exit
 from oneleader.cli.console import fail
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.violation import format_violation
-from oneleader.modelcheck.search.checks import Options, describe_sizes, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import CHECKED_BY_EXPLORATION, Check, Protocol

@@ -7,30 +7,43 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
-from oneleader.cli.status_line import get_status_line
+from oneleader.cli.status_line import can_erase, get_status
+from oneleader.modelcheck.base.run import RunContext
 
 SECONDS = 10.0
 """The minimum interval between similar lines when standard error is not a terminal."""
 
 
 @contextmanager
-def progress_line(wanted: bool | None) -> Iterator[Callable[[str], None]]:
-    """Yield a function that prints progress on standard error. If `wanted` is None, it prints only on a terminal.
+def progress_line(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
+    """Yield a function that sets the command's status, unless `is_requested` is False.
 
-    On a terminal, each line replaces the previous one, and the last line is erased at the end.
+    If it is True and standard error is not a terminal, each new kind of line is also printed at once.
     """
-    if not sys.stderr.isatty():
-        yield throttle(lambda line: print(line, file=sys.stderr, flush=True)) if wanted else _discard
-        return
-    if wanted is False:
+    if is_requested is False:
         yield _discard
         return
-    status = get_status_line()
+    status = get_status()
+    log = throttle(lambda line: print(line, file=sys.stderr, flush=True))
+
+    def show(line: str) -> None:
+        status.describe(line)
+        if line and is_requested and not can_erase():
+            log(line)
+
     try:
-        yield status.describe
+        yield show
     finally:
         status.describe("")
+
+
+@contextmanager
+def report_progress(run: RunContext, is_requested: bool | None) -> Iterator[RunContext]:
+    """Yield a context that sends its progress to `progress_line`."""
+    with progress_line(is_requested) as show:
+        yield replace(run, report=show)
 
 
 def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:

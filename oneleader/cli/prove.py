@@ -5,14 +5,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
 from click.exceptions import Exit
 
-from oneleader.api.proving import FalseClauseError, ProofResult, prove, reject_foreign_directory
-from oneleader.api.results import Progress, ignore
+from oneleader.api.proving import FalseClauseError, ProofResult, plan_proof, reject_foreign_directory, run_proof
 from oneleader.cli.annotations import annotate_proof
 from oneleader.cli.batch import Emit, run_for_each_spec
 from oneleader.cli.console import (
@@ -25,11 +24,12 @@ from oneleader.cli.console import (
     show_trace,
     write,
 )
+from oneleader.cli.distribution import count_cluster_cores, limit_jobs
 from oneleader.cli.formats import CHART
-from oneleader.cli.heartbeat import report_with_heartbeat
 from oneleader.cli.options.proving import ProveOptions
+from oneleader.cli.progress import report_progress
 from oneleader.cli.resume import checkpoint_command, refuse_inside
-from oneleader.modelcheck.proof.parallel import use_cluster
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.verdict_json import VIOLATED
 
 
@@ -50,46 +50,45 @@ def _run(request: ProveOptions, emit: Emit) -> None:
     _validate_outputs(request)
     sizes: list[Any] = [int(word) if word.isdecimal() else word for word in map(str.strip, request.sizes.split(","))]
     with (
-        checkpoint_command(request.resume, "prove", protocol.source.sha256),
-        _use_cluster(request.on),
-        nullcontext(ignore) if request.quiet else report_with_heartbeat(print_note) as progress,
+        checkpoint_command(request.resume, "prove", protocol.source.sha256) as checkpoint,
+        report_progress(
+            limit_jobs(checkpoint.run, request.jobs), False if request.quiet else request.progress
+        ) as local,
+        _use_cluster(local, request.on) as context,
     ):
         with exit_on_error(str(request.clauses or request.spec)):
+            plan = plan_proof(
+                protocol,
+                sizes=sizes,
+                clauses=request.clauses,
+                search=request.search,
+                use_stored=not request.fresh,
+                network=request.network,
+                faults=request.faults,
+                query_seconds=request.seconds,
+                search_seconds=request.search_seconds,
+            )
             try:
-                result = prove(
-                    protocol,
-                    sizes=sizes,
-                    clauses=request.clauses,
-                    search=request.search,
-                    use_stored=not request.fresh,
-                    network=request.network,
-                    faults=request.faults,
-                    query_seconds=request.seconds,
-                    search_seconds=request.search_seconds,
-                    progress=progress,
-                )
+                result = run_proof(plan, context)
             except FalseClauseError as error:
                 show_trace(error.counterexample.trace, CHART)
                 raise
         _print(result, request)
         emit(result)
         annotate_proof(protocol, result)
-        _write_outputs(result, request, progress)
+        _write_outputs(result, request, context)
         raise Exit(result.exit_status)
 
 
 @contextmanager
-def _use_cluster(address: str | None) -> Iterator[None]:
-    """Run the block on the `--on` cluster, if any. Exit with status 2 if the cluster is unavailable or fails."""
-    if address is None:
-        yield
-        return
-    from oneleader.cli.distribution import count_cluster_cores  # imported lazily, because it loads the search engines
-
-    with count_cluster_cores(address, None), use_cluster():
+def _use_cluster(local: RunContext, address: str | None) -> Iterator[RunContext]:
+    """Yield a context for the `--on` cluster, if any. Exit with status 2 if the cluster is unavailable or fails."""
+    with count_cluster_cores(address, local.jobs):
         try:
-            yield
+            yield replace(local, is_on_cluster=address is not None)
         except BrokenProcessPool as error:
+            if address is None:
+                raise
             fail(f"--on: the cluster has failed: {error}")
 
 
@@ -117,7 +116,7 @@ def _validate_outputs(request: ProveOptions) -> None:
             reject_foreign_directory(request.out)
 
 
-def _write_outputs(result: ProofResult, request: ProveOptions, progress: Progress) -> None:
+def _write_outputs(result: ProofResult, request: ProveOptions, context: RunContext) -> None:
     """Write the invariant and the certificate, or say why there is none."""
     if result.answer == VIOLATED:
         if request.out is not None:
@@ -135,5 +134,5 @@ def _write_outputs(result: ProofResult, request: ProveOptions, progress: Progres
         print(f"  nothing was proved, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
         return
     with exit_on_error(str(request.out)):
-        result.write_certificate(request.out, keep_cnf=request.keep_cnf, progress=progress)
+        result.save_certificate(request.out, context, keep_cnf=request.keep_cnf)
     print(f"  saved the certificate; to verify it, run: oneleader recheck {request.out}", file=sys.stderr)

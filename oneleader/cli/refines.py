@@ -12,6 +12,7 @@ from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors
 from oneleader.cli.options.proving import RefinesOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.refinement.as_json import refinement_to_json
 from oneleader.modelcheck.refinement.as_text import report
@@ -36,14 +37,18 @@ def run(request: RefinesOptions) -> None:
     if core_path is None:
         fail(f"{request.spec} names no abstract spec; add `refines NAME` to it, or pass --core SPEC")
     core = read(core_path)
-    with checkpoint_command(request.resume, "refines", full.source.sha256, core.source.sha256):
-        _check_refinement(full, core, sorted(set(map(int, words))), request)
+    with checkpoint_command(request.resume, "refines", full.source.sha256, core.source.sha256) as checkpoint:
+        _check_refinement(full, core, sorted(set(map(int, words))), request, checkpoint.run)
 
 
-def _check_refinement(full: Protocol, core: Protocol, sizes: list[int], request: RefinesOptions) -> None:
+def _check_refinement(
+    full: Protocol, core: Protocol, sizes: list[int], request: RefinesOptions, context: RunContext
+) -> None:
     try:
         with progress_line(request.progress) as show_progress:
-            result = check_refinement(build_refinement_mapping(full, core), sizes, request.seconds, show_progress)
+            result = check_refinement(
+                build_refinement_mapping(full, core), sizes, request.seconds, replace(context, report=show_progress)
+            )
             if request.recovery and result.answer is Answer.HOLDS:
                 result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, show_progress))
     except RefinementMappingError as error:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable
 from dataclasses import replace
@@ -14,11 +13,13 @@ from click.exceptions import Exit
 from oneleader import __version__
 from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, write_bytes
+from oneleader.cli.distribution import limit_jobs
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.report_sections import compute_optional_sections, find_unavailable_sections, try_generate_node
 from oneleader.cli.resume import checkpoint_command
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.spec.builtin import list_builtin_specs
@@ -53,16 +54,16 @@ def run(request: ReportOptions) -> None:
         fail(f"--out: cannot write to {out}; expected a file in an existing directory")
     if form == PDF:
         _require_browser()
-    with checkpoint_command(request.resume, "report", protocol.source.sha256):
-        _write_report(protocol, form, out, request)
+    with checkpoint_command(request.resume, "report", protocol.source.sha256) as checkpoint:
+        _write_report(protocol, form, out, request, checkpoint.run)
 
 
-def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions) -> None:
+def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions, saving: RunContext) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
-    with progress_line(request.progress) as show_progress:
+    with report_progress(limit_jobs(saving, request.jobs), request.progress) as context:
         certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
-        report, certificate, measured = build_report(protocol, requested_parts, certify, request.jobs, show_progress)
-        show_progress(f"writing {out}")
+        report, certificate, measured = build_report(protocol, requested_parts, certify, context)
+        context.report(f"writing {out}")
         content = _render(form, report, certificate, measured)
     write_bytes(out, content)
     if out.is_file():
@@ -74,30 +75,26 @@ def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptio
 
 def build_report(
     protocol: Protocol,
-    wanted: frozenset[str],
+    requested_parts: frozenset[str],
     certify: Certify,
-    jobs: int | None,
-    notify: Callable[[str], None],
+    context: RunContext,
     version: str = __version__,
     generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure."""
-    threads = (os.cpu_count() or 1) if jobs is None else jobs
-    if threads < 1:
-        fail("--jobs: expected 1 or more")
     if not protocol.checks:
         fail(f"{protocol.source.name} has no check; add `check quick: 3 nodes, ...`")
     with exit_on_error():
         try:
-            notify("validating the generated code")
+            context.report("validating the generated code")
             emitted = generate(protocol)
             impossible = find_unavailable_sections(protocol, emitted)
-            parts = wanted - set(impossible)
+            parts = requested_parts - set(impossible)
 
             def extras() -> Extras:
-                return compute_optional_sections(protocol, emitted, parts, threads, notify)
+                return compute_optional_sections(protocol, emitted, parts, context)
 
-            evidence = collect_inputs(protocol, CHECKS in parts, certify, extras, threads, notify)
+            evidence = collect_inputs(protocol, CHECKS in parts, certify, extras, context)
         except EngineUnavailableError as error:
             fail(str(error))
         except MissingSolverError as error:

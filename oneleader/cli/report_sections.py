@@ -10,6 +10,7 @@ from oneleader.api.generating import GeneratedPackage, generate_and_validate
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import find_given_constant
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
@@ -56,11 +57,11 @@ def find_unavailable_sections(protocol: Protocol, emitted: GeneratedPackage | st
 
 
 def compute_optional_sections(
-    protocol: Protocol, emitted: GeneratedPackage | str, parts: frozenset[str], jobs: int, notify: ProgressCallback
+    protocol: Protocol, emitted: GeneratedPackage | str, parts: frozenset[str], run: RunContext
 ) -> Extras:
     """Run the simulation, comparison and mutation tests that `parts` requests. Exit if one cannot be run."""
     if isinstance(emitted, str):
-        return Extras(mistakes=run_mutation_testing(protocol, jobs, notify) if MISTAKES in parts else None)
+        return Extras(mistakes=run_mutation_testing(protocol, run) if MISTAKES in parts else None)
     spec = Path(protocol.source.name)
     simulation = comparison = None
     # The simulator and the comparison are slow to import, and most reports have neither.
@@ -71,12 +72,10 @@ def compute_optional_sections(
         options = SimulateOptions(spec=spec)
         seeds = range(options.seed, options.seed + options.runs)
         world = simulate.build_world(protocol, options)
-        simulation = run_campaign(
-            protocol, emitted.files, world, seeds, jobs, lambda line: notify(f"simulation: {line}")
-        )
+        simulation = run_campaign(protocol, emitted.files, world, seeds, run.labelled("simulation"))
     if COMPARISON in parts:
         from oneleader.api.comparing import compare
 
-        comparison = compare(protocol, jobs=jobs, progress=lambda line: notify(f"comparison: {line}")).comparison
-    mutants = run_mutation_testing(protocol, jobs, notify) if MISTAKES in parts else None
+        comparison = compare(protocol, context=run, progress=run.labelled("comparison").report).comparison
+    mutants = run_mutation_testing(protocol, run) if MISTAKES in parts else None
     return Extras(Node(emitted.sizes, emitted.solver, emitted.seconds), comparison, simulation, mutants)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
 from pathlib import Path
 from typing import NoReturn
 
@@ -12,11 +11,13 @@ from click.exceptions import Exit
 from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read
+from oneleader.cli.distribution import limit_jobs
 from oneleader.cli.options.reporting import ReportOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.report import build_report
 from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
 from oneleader.cli.resume import checkpoint_command
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import sanitize_line
@@ -28,7 +29,7 @@ from oneleader.tools.report.certificates import RecheckSummary, recheck_archive
 from oneleader.tools.report.verify import InvalidReportError, ReceivedReport, compare_reports, parse_report
 
 WRONG, OPEN = 1, 3
-SECONDS, PROCESSES = 120.0, 2
+SECONDS = 120.0
 """The time limit of each query to the independent solver, and the number of queries that run in parallel.
 
 Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
@@ -52,9 +53,9 @@ def check_report(request: ReportOptions) -> NoReturn:
         if expected_spec is None or expected_spec.source.sha256 == protocol.source.sha256
         else [f"the report is about a different spec than {request.spec}"]
     )
-    with checkpoint_command(request.resume, "report --check", protocol.source.sha256):
-        with progress_line(request.progress) as show_progress:
-            rechecked = _recheck_certificate(received, protocol, show_progress)
+    with checkpoint_command(request.resume, "report --check", protocol.source.sha256) as checkpoint:
+        with report_progress(limit_jobs(checkpoint.run, request.jobs), request.progress) as context:
+            rechecked = _recheck_certificate(received, protocol, context)
             if rechecked is not None and rechecked.certified is None:
                 _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
             certified = None if rechecked is None else rechecked.certified
@@ -64,9 +65,7 @@ def check_report(request: ReportOptions) -> NoReturn:
             generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
             version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
             parts = frozenset(received.report.asked)
-            report, _, _ = build_report(
-                protocol, parts, lambda *_: certified, request.jobs, show_progress, version, generate
-            )
+            report, _, _ = build_report(protocol, parts, lambda *_: certified, context, version, generate)
         differences = compare_reports(received, report, protocol)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
         _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)
@@ -83,9 +82,7 @@ def _load_report(file: Path) -> ReceivedReport:
         fail(f"{file}: {error}")
 
 
-def _recheck_certificate(
-    received: ReceivedReport, protocol: Protocol, show_progress: Callable[[str], None]
-) -> RecheckSummary | None:
+def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: RunContext) -> RecheckSummary | None:
     """Verify the report's certificate with an independent solver, or return None if it has no certificate.
 
     Exit with status 2 if the certificate is malformed, and with 3 if the solver is missing.
@@ -94,7 +91,7 @@ def _recheck_certificate(
         return None
     try:
         with exit_on_error("the certificate"):
-            return recheck_archive(received.certificate, protocol, SECONDS, PROCESSES, show_progress)
+            return recheck_archive(received.certificate, protocol, SECONDS, context)
     except InvalidArchiveError as error:
         fail(str(error))
     except MissingSolverError as error:

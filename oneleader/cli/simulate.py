@@ -15,7 +15,7 @@ from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.formats import CHART
 from oneleader.cli.generate import emit, reject_given_constants
 from oneleader.cli.options.nodes import SimulateOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.resume import checkpoint_command
 from oneleader.cli.simulation_options import parse_cluster_row, parse_timer_durations
 from oneleader.cli.validate_trace import show_refusal, with_other
@@ -66,9 +66,9 @@ def run(request: SimulateOptions) -> None:
         old_package = emit(old, PACKAGE, RUNTIME, (compare_for_upgrade(protocol, old, mixed.succession.values), True))
         world = replace(world, before=OldVersion(old.source, old_package.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
-    with checkpoint_command(request.resume, "simulate", protocol.source.sha256):
-        with exit_on_cluster_error(request.on), progress_line(request.progress) as show_progress:
-            result = run_campaign(protocol, files, world, seeds, jobs, show_progress, request.on)
+    with checkpoint_command(request.resume, "simulate", protocol.source.sha256) as checkpoint:
+        with exit_on_cluster_error(request.on), report_progress(checkpoint.run, request.progress) as context:
+            result = run_campaign(protocol, files, world, seeds, replace(context, jobs=jobs), request.on)
         _report_and_exit(protocol, result, mixed, request)
 
 

@@ -1,7 +1,7 @@
-"""Show what a slow command is doing on the last line of the terminal.
+"""Show what a slow command is doing: on the last line of a terminal, or every ten seconds in a log.
 
-Within `show_status_when_slow`, the line appears without any help from the command, and it is erased before any other
-output. A command can describe its current work with `oneleader.cli.progress.progress_line`.
+Within `show_status_when_slow`, the status appears without any help from the command, and a terminal erases it before
+any other output. A command can describe its current work with `oneleader.cli.progress`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
+from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
 from typing import Any, TextIO, cast
 
 from oneleader.cli.terminal import FilteredStream, unwrap_stream
@@ -21,11 +21,12 @@ from oneleader.spec.control_characters import to_single_line
 SLOW_SECONDS = 1.5
 """How long a command runs before the elapsed time is shown. Python has taken a little longer to start."""
 REFRESH_SECONDS = 0.25
+LOG_INTERVAL_SECONDS = 10.0
 ERASE = "\r\x1b[K"
 DEFAULT_COLUMNS = 80
 
 _lock = threading.RLock()
-_active: list[StatusLine] = []
+_active: list[StatusLine | StatusLog] = []
 # A forked process must not inherit a stream in the middle of a write.
 os.register_at_fork(before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release)
 
@@ -77,6 +78,22 @@ class StatusLine:
             return DEFAULT_COLUMNS
 
 
+class StatusLog:
+    """The counterpart of `StatusLine` for a stream that cannot erase. Each refresh is a new line."""
+
+    def __init__(self, title: str = "") -> None:
+        self._title = title
+        self._activity = ""
+
+    def describe(self, activity: str) -> None:
+        self._activity = to_single_line(activity)
+
+    def refresh(self, elapsed_seconds: float) -> None:
+        with _lock:
+            sys.stderr.write(f"oneleader: [{elapsed_seconds:.0f} s] {self._activity or self._title}\n")
+            sys.stderr.flush()
+
+
 class _SharedStream:
     """A stream to the terminal that shows a status line."""
 
@@ -90,26 +107,34 @@ class _SharedStream:
         return getattr(self._target, name)
 
 
-def get_status_line() -> StatusLine:
-    """Return the status line of the running command, or a new one on standard error."""
-    return _active[-1] if _active else StatusLine(unwrap_stream(sys.stderr))
+def can_erase() -> bool:
+    """Return whether standard error is a terminal that can erase a line."""
+    return sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+
+
+def get_status() -> StatusLine | StatusLog:
+    """Return the status of the running command, or a new one on standard error."""
+    return _active[-1] if _active else _make_status("")
+
+
+def _make_status(title: str) -> StatusLine | StatusLog:
+    return StatusLine(unwrap_stream(sys.stderr), title) if can_erase() else StatusLog(title)
 
 
 @contextmanager
 def show_status_when_slow(title: str) -> Iterator[None]:
-    """Keep a status line up to date during the block, if standard error is a terminal that can erase it."""
-    if sys.stderr is None or sys.stdout is None or not sys.stderr.isatty() or os.environ.get("TERM") == "dumb":
+    """Keep the status on standard error up to date during the block."""
+    if sys.stderr is None or sys.stdout is None:
         yield
         return
-    status = StatusLine(unwrap_stream(sys.stderr), title)
+    status = _make_status(title)
     finished = threading.Event()
-
-    def share(stream: TextIO) -> TextIO:
-        return cast("TextIO", FilteredStream(cast("TextIO", _SharedStream(unwrap_stream(stream), status))))
-
     refresher = threading.Thread(target=_refresh_until, args=(finished, status), daemon=True)
-    # Standard output may reach the terminal through a pipe, so it erases the line even if it is redirected.
-    with redirect_stdout(share(sys.stdout)), redirect_stderr(share(sys.stderr)):
+    with ExitStack() as stack:
+        if isinstance(status, StatusLine):
+            # Standard output may reach the terminal through a pipe, so it erases the line even if it is redirected.
+            stack.enter_context(redirect_stdout(_share_terminal(sys.stdout, status)))
+            stack.enter_context(redirect_stderr(_share_terminal(sys.stderr, status)))
         _active.append(status)
         refresher.start()
         try:
@@ -120,11 +145,15 @@ def show_status_when_slow(title: str) -> Iterator[None]:
             _active.pop().describe("")
 
 
-def _refresh_until(finished: threading.Event, status: StatusLine) -> None:
-    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGALRM, signal.SIGTERM})  # for the main thread
+def _share_terminal(stream: TextIO, status: StatusLine) -> TextIO:
+    return cast("TextIO", FilteredStream(cast("TextIO", _SharedStream(unwrap_stream(stream), status))))
+
+
+def _refresh_until(finished: threading.Event, status: StatusLine | StatusLog) -> None:
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})  # for the main thread
     start = time.monotonic()
-    with suppress(OSError):  # the terminal was closed
-        while not finished.wait(REFRESH_SECONDS):
+    with suppress(OSError):  # the stream was closed
+        while not finished.wait(REFRESH_SECONDS if isinstance(status, StatusLine) else LOG_INTERVAL_SECONDS):
             if _is_in_foreground():
                 status.refresh(time.monotonic() - start)
 

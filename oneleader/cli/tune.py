@@ -22,6 +22,7 @@ from oneleader.cli.options.nodes import TuneOptions
 from oneleader.cli.progress import progress_line
 from oneleader.cli.resume import checkpoint_command
 from oneleader.cli.simulation_options import parse_cluster_sizes
+from oneleader.modelcheck.checkpoint.result_cache import ResultCache
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.tools.tune.distributions import Distribution, DistributionError, parse_distribution, read_round_trips
@@ -61,12 +62,17 @@ def run(request: TuneOptions) -> None:
             f"cannot tune {request.spec}: it is a timed spec, so changing its timers would invalidate its verification"
         )
     ground, settings = _plan_sweep(protocol, request)
-    with checkpoint_command(request.resume, "tune", protocol.source.sha256):
-        _tune(protocol, ground, settings, jobs, request)
+    with checkpoint_command(request.resume, "tune", protocol.source.sha256) as checkpoint:
+        _tune(protocol, ground, settings, jobs, request, checkpoint.run.cache)
 
 
 def _tune(
-    protocol: Protocol, ground: SweepParameters, settings: tuple[Setting, ...], jobs: int, request: TuneOptions
+    protocol: Protocol,
+    ground: SweepParameters,
+    settings: tuple[Setting, ...],
+    jobs: int,
+    request: TuneOptions,
+    cache: ResultCache,
 ) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
@@ -77,7 +83,7 @@ def _tune(
         with (
             exit_on_cluster_error(request.on),
             progress_line(request.progress) as line,
-            start_workers(protocol, files, jobs, request.on) as work,
+            start_workers(protocol, files, jobs, request.on, cache) as work,
         ):
             measurements = explore(work, ground, settings, request.false_elections, _make_progress_bar(line))
             recommendation = choose_and_validate(work, ground, measurements, request.false_elections, leaders, line)

@@ -15,17 +15,17 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_report, write
 from oneleader.cli.options.comparing import UpgradeOptions
-from oneleader.cli.progress import progress_line
+from oneleader.cli.progress import report_progress
 from oneleader.cli.resume import checkpoint_command
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits, Progress
-from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED, limit_optimization
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.native.build import OPTIMISED, QUICKLY_COMPILED
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.search.checks import Options, Watch, describe_sizes
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
 from oneleader.modelcheck.upgrades.check import ask
@@ -53,18 +53,19 @@ def run(request: UpgradeOptions) -> None:
             request.within,
             parse_initializers(request.begin, old, new),
         )
-    with checkpoint_command(request.resume, "upgrade", old.source.sha256, new.source.sha256):
-        _check_upgrade(old, new, world, request)
+    with checkpoint_command(request.resume, "upgrade", old.source.sha256, new.source.sha256) as checkpoint:
+        _check_upgrade(old, new, world, request, checkpoint.run)
 
 
-def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions) -> None:
+def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, saving: RunContext) -> None:
     names = choose_display_names(str(request.old), str(request.new))
     options = Options(
-        Limits(os.cpu_count() or 1, get_default_memory_limit(), request.seconds or 0.0), kept=request.resume
+        Limits(os.cpu_count() or 1, get_default_memory_limit(), request.seconds or 0.0),
+        checkpoint_directory=request.resume,
     )
     # Within the default bounds, the searches are shorter than an optimizing compilation.
     level = QUICKLY_COMPILED if request.within is None else OPTIMISED
-    with exit_on_error(), limit_optimization(level), progress_line(request.progress) as show_progress:
+    with exit_on_error(), report_progress(saving.limit_optimization(level), request.progress) as context:
         if request.save is not None:
             saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
             write(
@@ -76,17 +77,16 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 old,
                 new,
                 world,
-                options,
+                options.with_run(context),
                 back=request.back,
                 freely=request.back,
                 stop=request.stop,
-                watch=_make_progress_callback(show_progress),
-                begins=show_progress,
+                begins=context.report,
             )
         )
         if request.prove and result.answer is Answer.HOLDS:
             result = replace(
-                result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), show_progress)
+                result, proof=_prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), context)
             )
             if result.proof is not None and request.save is not None:
                 write(request.save, result.proof.protocol.source.text)
@@ -124,20 +124,12 @@ def exit_if_incompatible(asked: Callable[[], ResultT]) -> ResultT:
         fail(str(error))
 
 
-def _prove_upgrade(cluster: MixedCluster, show_progress: Callable[[str], None]) -> ProofAttempt:
+def _prove_upgrade(cluster: MixedCluster, context: RunContext) -> ProofAttempt:
     """Prove the mixed cluster safe. Exit with status 3 if a solver is missing."""
     try:
-        return prove_upgrade(cluster, show_progress)
+        return prove_upgrade(cluster, context)
     except MissingSolverError as error:
         print(f"oneleader: {error}", file=sys.stderr)
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
     except UnprovableError as error:
         return ProofAttempt(cluster.protocol, f"proofs do not support {error.reason}")
-
-
-def _make_progress_callback(show_progress: Callable[[str], None]) -> Watch:
-    def watch(model: Model, progress: Progress) -> None:
-        position = f"for {progress.about}" if progress.about else f"depth {progress.depth}"
-        show_progress(f"{describe_sizes(model)}: {progress.states:,} states, {position}")
-
-    return watch

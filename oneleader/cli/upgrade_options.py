@@ -13,6 +13,7 @@ from oneleader.cli.upgrade import exit_if_incompatible
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.check import Upgrade, ask
@@ -42,12 +43,14 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
         return None
     old = read(request.upgrades)
     command = "generate" if isinstance(request, GenerateOptions) else "bundle"
-    with checkpoint_command(request.resume, command, old.source.sha256, new.source.sha256):
-        return _require_safe_upgrade(request, old, new)
+    with checkpoint_command(request.resume, command, old.source.sha256, new.source.sha256) as checkpoint:
+        return _require_safe_upgrade(request, old, new, checkpoint.run)
 
 
-def _require_safe_upgrade(request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol) -> VerifiedUpgrade:
-    options = Options(Limits(memory_bytes=get_default_memory_limit()), kept=request.resume)
+def _require_safe_upgrade(
+    request: GenerateOptions | BundleOptions, old: Protocol, new: Protocol, run: RunContext
+) -> VerifiedUpgrade:
+    options = Options(Limits(memory_bytes=get_default_memory_limit(), run=run), checkpoint_directory=request.resume)
     with exit_on_error():
         world = World(within=request.within, begun=parse_initializers(request.begin, old, new))
         result = exit_if_incompatible(lambda: _check_upgrade(old, new, world, options))

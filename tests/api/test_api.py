@@ -93,10 +93,10 @@ def test_unknown_result_is_falsy():
 
 
 def test_ctrl_c_propagates(monkeypatch):
-    def interrupt(*_):
+    def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("oneleader.modelcheck.search.checks.prepare_engine", interrupt)
+    monkeypatch.setattr("oneleader.modelcheck.search.exploration.prepare_engine", interrupt)
     with pytest.raises(KeyboardInterrupt):
         api.check(api.load(ELDEST))
 

@@ -2,19 +2,16 @@
 
 from types import SimpleNamespace
 
-from oneleader import api
-from oneleader.api import checking
 from oneleader.modelcheck.base.outcome import Progress
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.search import exploration
 
 
 def test_rate_is_omitted_until_it_is_known(monkeypatch):
-    protocol = api.load("raft")
-    (model,) = build_models(protocol, protocol.checks[0], Options())
-    monkeypatch.setattr(checking, "time", SimpleNamespace(monotonic=iter([10.0, 12.0]).__next__))
+    monkeypatch.setattr(exploration, "time", SimpleNamespace(monotonic=iter([10.0, 12.0]).__next__))
     lines: list[str] = []
-    watch = checking._watch_search(lines.append)
-    watch(model, Progress(100, 1, 1, 0))
-    watch(model, Progress(500, 1, 1, 0))
+    watch = exploration.watch_search(RunContext(report=lines.append))
+    watch(Progress(100, 1, 1, 0))
+    watch(Progress(500, 1, 1, 0))
     assert "states/s" not in lines[0]
     assert ", 200 states/s" in lines[1]

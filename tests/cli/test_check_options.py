@@ -6,6 +6,7 @@ import pytest
 
 from oneleader.cli.check import REDUCTIONS
 from oneleader.modelcheck.liveness import packed_graph
+from oneleader.modelcheck.native import precompile
 from oneleader.modelcheck.search import engines
 from oneleader.spec.protocol import FaultKind, PropertyKind
 from tests.compiler import needs_compiler
@@ -71,7 +72,7 @@ def test_spec_has_every_kind_of_property():
 
 @pytest.mark.parametrize("name", PROPERTIES)
 def test_options_reach_the_native_search(name, check, monkeypatch):
-    analyses = record_calls(monkeypatch, packed_graph if name in LIVENESS else engines, "compute_reductions")
+    analyses = record_calls(monkeypatch, precompile, "compute_reductions")
     graphs = record_calls(monkeypatch, packed_graph, "byref")  # each graph passes its limits to C
     without = [word for reduction in REDUCTIONS for word in ("--without", reduction)]
     model_options = ("--network", "reliable", "--faults", "restart", "--fairness", "weak timeout, weak delivery")

@@ -1,11 +1,11 @@
 """Every verdict names the properties that it does not decide, and `--total-time` limits a whole check."""
 
 import json
-import time
+from concurrent.futures import Future
 
 import pytest
 
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search import exploration
 from tests.released.today import answer
 
 SPEC = """protocol stuck
@@ -65,7 +65,7 @@ def test_violated_property_is_decided(spec):
 
 
 def test_total_time_stops_every_check_and_reports_each(spec, monkeypatch):
-    monkeypatch.setattr(checks, "prepare_engine", lambda *_: time.sleep(10_000))
+    monkeypatch.setattr(exploration, "prepare_engine", lambda *_, run, **__: run.wait(Future()))
     status, output = answer("check stuck.elect --total-time 200ms --json")
     verdicts = json.loads(output)
     assert status == 3

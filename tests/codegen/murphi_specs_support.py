@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.search.checks import Options, build_models, describe_sizes
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.typecheck import load
 from tests.spec.broken_support import BROKEN, promised

@@ -9,7 +9,8 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import generate_modules
 from oneleader.codegen.tla.module import export_tla
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 

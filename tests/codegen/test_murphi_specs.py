@@ -11,7 +11,8 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.typecheck import load
 from tests.codegen.murphi_specs_support import SMALLER, model_of_broken

@@ -77,7 +77,7 @@ def test_tlc_and_prover_reject_invariant_with_missing_clause(clause: str) -> Non
     assert bool(result.violated) == (clause not in NOT_NEEDED), result.output
     if result.violated:
         assert result.length == 1
-        assert not prove(model.protocol, ProofOptions((2,), None, None, False, 10.0), lambda line: None).proved
+        assert not prove(model.protocol, ProofOptions((2,), None, None, False, 10.0)).proved
 
 
 @pytest.mark.external("tlc")

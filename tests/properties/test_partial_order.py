@@ -20,8 +20,9 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native import build
 from oneleader.modelcheck.native.engine import build_explorer
-from oneleader.modelcheck.search.checks import Options, build_models, explore
+from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from oneleader.spec.overrides import check_from
@@ -164,7 +165,7 @@ def test_por_verdict_and_trace_match_plain_and_sharded_search(found: Explored, w
         early = Options(choice=Choice(reduced_after=1))
         reduced = explore(model, early)
         with LocalPool(1, workers) as team:
-            parted = explore(model, replace(early, limits=Limits(memory_bytes=1), spread=Distribution(team)))
+            parted = explore(model, replace(early, limits=Limits(memory_bytes=1), distribution=Distribution(team)))
         for other in (reduced, parted):
             assert (other.answer, other.reason, other.trace) == (plain.answer, plain.reason, plain.trace)
             assert [one.result for one in other.properties] == [one.result for one in plain.properties]

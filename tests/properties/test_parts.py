@@ -46,7 +46,7 @@ def test_sharded_verdict_and_trace_match_single_table(found: Explored, workers: 
         memory = 0  # A liveness graph cannot spill to disk, so a limit would leave its property undecided.
     plain = explore(found.model, Options())
     with LocalPool(1, workers) as team:
-        parted = explore(found.model, Options(Limits(memory_bytes=memory), spread=Distribution(team)))
+        parted = explore(found.model, Options(Limits(memory_bytes=memory), distribution=Distribution(team)))
     assert (parted.answer, parted.reason, parted.properties) == (plain.answer, plain.reason, plain.properties)
     assert parted.trace == plain.trace
     assert plain.outcome is not None and parted.outcome is not None

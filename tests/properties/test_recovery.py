@@ -20,7 +20,8 @@ from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.proof.recovery.synthesis import ConcreteRounds
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.reference import list_successors, take_initial_step
 from oneleader.spec.protocol import Property, PropertyKind
 from tests.properties.protocols import in_full, texts

@@ -21,7 +21,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.engine import NativeSearch, compile_tiered
 from oneleader.modelcheck.native.tiers import plan_tiers
-from oneleader.modelcheck.search.checks import Options, build_models, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.overrides import check_from

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Exploration
 from tests.paths import ROOT
 

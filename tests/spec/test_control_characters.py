@@ -19,7 +19,8 @@ from oneleader import api
 from oneleader.cli.formats import GRAPHS, TRACES
 from oneleader.codegen.python.wheel import Wheel, build_wheel
 from oneleader.modelcheck.render.state_graph import build_state_graph
-from oneleader.modelcheck.search.checks import Options, build_models, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.control_characters import replace_controls, to_single_line

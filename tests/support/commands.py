@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import logging
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -22,6 +23,8 @@ from oneleader.cli.main import app, main
 from tests.paths import PYTHONPATH
 
 HOLDS, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3
+STATUS_LINE = re.compile(r"^oneleader: \[\d+ s\] .*\n", re.MULTILINE)
+"""The progress of a slow command. Results omit it, because it depends on the speed of the machine."""
 
 
 @dataclass(frozen=True)
@@ -67,7 +70,7 @@ def run_cli(
                 patch.chdir(cwd)
             with pytest.raises(SystemExit) as exited:
                 main()
-        return Result(exited.value.code or 0, _read(stdout), _read(stderr))
+        return Result(exited.value.code or 0, _read(stdout), STATUS_LINE.sub("", _read(stderr)))
 
 
 def run_cli_process(*arguments: str | Path, cwd: Path | None = None, env: Mapping[str, str] | None = None) -> Result:
@@ -81,7 +84,7 @@ def run_cli_process(*arguments: str | Path, cwd: Path | None = None, env: Mappin
         encoding="utf-8",
         check=False,
     )
-    return Result(process.returncode, process.stdout, process.stderr)
+    return Result(process.returncode, process.stdout, STATUS_LINE.sub("", process.stderr))
 
 
 def cli_command(*arguments: str | Path) -> list[str]:

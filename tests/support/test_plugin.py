@@ -36,12 +36,10 @@ def test_unpackaged(): pass
 """
 HANGS = """
 import signal, time
-from oneleader.modelcheck.base.timeout import interrupt_after
 
 @pytest.mark.timeout(0.5, func_only=True)
 def test_hangs_after_using_an_alarm():
-    with interrupt_after(1000):
-        pass
+    signal.alarm(0)
     time.sleep(1000)
 
 @pytest.mark.timeout(0.1, func_only=True)

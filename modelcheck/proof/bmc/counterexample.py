@@ -12,6 +12,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, assert_never
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.bmc.evaluate_claims import ClaimEvaluator
 from oneleader.modelcheck.proof.bmc.search import with_messages
 from oneleader.modelcheck.proof.bmc.step_templates import columns_sorts
@@ -238,6 +239,7 @@ def find_induction_counterexample(
     properties: Sequence[Claim] = (),
     seconds: float | None = None,
     texts: dict[object, str] | None = None,
+    run: RunContext = DEFAULT_RUN,
 ) -> Counterexample | None:
     """Solve a fixed-size obligation with Z3. Return a counterexample, or None if the obligation holds.
 
@@ -247,7 +249,7 @@ def find_induction_counterexample(
         DecodeError: Z3 gave up, or its model could not be decoded.
         MissingSolverError: Z3 is not installed.
     """
-    from oneleader.modelcheck.proof.solvers import z3_version
+    from oneleader.modelcheck.proof.solvers import check_interruptibly, z3_version
 
     z3_version()
     import z3
@@ -257,12 +259,10 @@ def find_induction_counterexample(
     if seconds is not None:
         solver.set("timeout", int(seconds * 1000))
     solver.from_string(render_combined_query(setting, obligation, texts))
-    answer = solver.check()
+    answer = check_interruptibly(solver, run)
     if answer == z3.unsat:
         return None
     if answer != z3.sat:
-        if "keyboard" in solver.reason_unknown():  # Z3 intercepted the Ctrl-C signal.
-            raise KeyboardInterrupt
         raise DecodeError(f"the solver gave up: {solver.reason_unknown()}")
     return decode_counterexample(setting, solver.model(), obligation.unit, invariant, properties)
 

@@ -29,7 +29,7 @@ from oneleader.modelcheck.render.json_parts import (
 from oneleader.modelcheck.render.labels import format_property_list
 from oneleader.modelcheck.render.report import describe_model_faults, describe_network, time_to_json
 from oneleader.modelcheck.replay.trace_writer import trace_to_json
-from oneleader.modelcheck.search.checks import describe_sizes
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,

@@ -16,7 +16,8 @@ from dataclasses import replace
 from enum import Enum
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, digest_key
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.proof.bmc.step_templates import Choice
 from oneleader.modelcheck.proof.bmc.unroll import Unrolling
 from oneleader.modelcheck.proof.bmc.z3_session import Reply, Session
@@ -101,6 +102,7 @@ class Limits:
     depth: int = 10
     seconds: float | None = None
     induction: bool = False
+    run: RunContext = DEFAULT_RUN
 
 
 ProgressCallback = Callable[[int, float], None]
@@ -118,7 +120,7 @@ def step_claims(setting: Setting, only: frozenset[str] | None) -> tuple[StepClai
 
 
 def search(
-    setting: Setting, limits: Limits, only: frozenset[str] | None = None, told: ProgressCallback | None = None
+    setting: Setting, limits: Limits, only: frozenset[str] | None = None, on_depth: ProgressCallback | None = None
 ) -> Outcome:
     """Search for a shortest violation of at most `limits.depth` steps.
 
@@ -126,7 +128,7 @@ def search(
         setting: The protocol at a fixed size.
         limits: The depth, the time limit, and whether to try k-induction.
         only: If given, the names of the properties to check. Runtime errors are always checked.
-        told: Receives progress after each depth.
+        on_depth: Receives progress after each depth.
 
     Raises:
         MissingSolverError: Z3 is not installed.
@@ -134,7 +136,7 @@ def search(
         ReplayMismatchError: The reference semantics cannot replay the solver's run.
         ValueError: Initialization fails with a runtime error.
     """
-    return _Search(setting, limits, only, told).run()
+    return _Search(setting, limits, only, on_depth).run()
 
 
 class _UnrolledSolver:
@@ -146,9 +148,11 @@ class _UnrolledSolver:
         claims: tuple[Claim, ...],
         steps: tuple[StepClaim, ...],
         session: Session,
-        about: str,
+        cache: ResultCache,
+        cache_key: str,
     ):
-        self._cache_key = about
+        self._cache = cache
+        self._cache_key = cache_key
         self.unrolling = unrolling
         self.session = session
         self._claims, self._steps = claims, steps
@@ -156,18 +160,18 @@ class _UnrolledSolver:
         session.add_assertions(unrolling.begin())
         self._bad: str = self._format_disjunction([f"(not holds/{claim.name}@0)" for claim in claims])
 
-    def ask(self, most: float | None = None) -> Reply:
-        """Ask whether some run has its first violation at the current depth. `most` is a time limit in seconds."""
+    def ask(self, max_seconds: float | None = None) -> Reply:
+        """Ask whether some run has its first violation at the current depth."""
         query = f"query@{self.moment}"
         self.session.add_assertions([f"(declare-fun {query} () Bool)\n(assert (=> {query} {self._bad}))"])
-        entry = CacheEntry[Reply]((self._cache_key, self.moment))
+        entry = CacheEntry[Reply](self._cache, (self._cache_key, self.moment))
         if entry.found:
             self.session.queries += 1
             return entry.found[0]
-        reply = self.session.ask(query, most)
+        reply = self.session.ask(query, max_seconds)
         # A violation from the initial state is not cached, because the solver's model is needed to decode it.
         if reply is Reply.IMPOSSIBLE or (reply is Reply.POSSIBLE and self.unrolling.start is None):
-            entry.keep(reply)
+            entry.save(reply)
         return reply
 
     def next(self) -> None:
@@ -191,11 +195,14 @@ class _UnrolledSolver:
 
 class _Search:
     def __init__(
-        self, setting: Setting, limits: Limits, only: frozenset[str] | None, told: ProgressCallback | None
+        self, setting: Setting, limits: Limits, only: frozenset[str] | None, on_depth: ProgressCallback | None
     ) -> None:
         self.began = time.monotonic()
         self.solver = z3_version()
-        self.setting, self.limits, self.only, self.told = setting, limits, only, told
+        self.setting = setting
+        self.limits = limits
+        self.only = only
+        self.on_depth = on_depth
         self.deadline = None if limits.seconds is None else self.began + limits.seconds
         self.claims = state_claims(setting, only)
         self.steps = step_claims(setting, only)
@@ -224,10 +231,11 @@ class _Search:
             if reply is Reply.POSSIBLE:
                 return self._outcome(BmcStatus.VIOLATED, trace=_TraceDecoder(base_case, self.only).trace())
             if reply is not Reply.IMPOSSIBLE:
-                return self._outcome(_STATUS_BY_REPLY[reply], reason=base_case.session.why)
+                status = BmcStatus.TIME if reply is Reply.TIME else BmcStatus.UNKNOWN
+                return self._outcome(status, reason=base_case.session.why)
             self.clean = base_case.moment
-            if self.told is not None:
-                self.told(self.clean, time.monotonic() - self.began)
+            if self.on_depth is not None:
+                self.on_depth(self.clean, time.monotonic() - self.began)
             if induction_step is not None:
                 induction_step.next()
                 reply = induction_step.ask(
@@ -236,36 +244,30 @@ class _Search:
                 self.tried = self.clean + 1
                 if reply is Reply.IMPOSSIBLE:
                     return self._outcome(BmcStatus.PROVED, k=self.clean + 1)
-                if reply is Reply.INTERRUPTED:
-                    return self._outcome(BmcStatus.INTERRUPTED)
             if self.clean >= self.limits.depth:
                 return self._outcome(BmcStatus.CLEAN)
             base_case.next()
 
     def _start_solver(self, start: State | None) -> _UnrolledSolver:
-        session = Session(self.deadline)
+        session = Session(self.deadline, self.limits.run)
         self.sessions.append(session)
         claims = self.claims
         if start is None:
             history = make_history_claim(self.setting)
             claims = (*list_well_formedness_claims(self.setting), *((history,) if history is not None else ()), *claims)
         unrolling = Unrolling(self.setting, claims, self.steps, start, symmetric=start is not None)
-        about = digest_key(("unrolled steps", self.solver, self.setting, self.only, start))
-        return _UnrolledSolver(unrolling, claims, self.steps, session, about)
+        cache = self.limits.run.cache
+        key = cache.digest(("unrolled steps", self.solver, self.setting, self.only, start))
+        return _UnrolledSolver(unrolling, claims, self.steps, session, cache, key)
 
     def _outcome(
         self, ended: BmcStatus, *, trace: Trace | None = None, k: int | None = None, reason: str = ""
     ) -> Outcome:
         queries = sum(session.queries for session in self.sessions)
         seconds = time.monotonic() - self.began
-        return Outcome(ended, self.clean, queries, seconds, self.solver, trace, k, self.tried, reason)
-
-
-_STATUS_BY_REPLY = {
-    Reply.UNKNOWN: BmcStatus.UNKNOWN,
-    Reply.TIME: BmcStatus.TIME,
-    Reply.INTERRUPTED: BmcStatus.INTERRUPTED,
-}
+        return Outcome(
+            ended, self.clean, queries, seconds, self.solver, trace=trace, k=k, tried=self.tried, reason=reason
+        )
 
 
 # Decoding ------------------------------------------------------------------------------------------------------------

@@ -7,13 +7,14 @@ from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.concrete_states import Raw
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMERIC
 
 if TYPE_CHECKING:
     import z3
 
-from oneleader.modelcheck.proof.solvers import z3_version
+from oneleader.modelcheck.proof.solvers import check_interruptibly, z3_version
 
 Z3_OPTIONS = {"smt.arith.solver": 2, "smt.phase_selection": 0}
 """The fastest options tried on Raft's election, by a factor of four. Numbers there are only compared and incremented.
@@ -25,13 +26,12 @@ class Reply(Enum):
     IMPOSSIBLE = "impossible"
     UNKNOWN = "unknown"
     TIME = "out of time"
-    INTERRUPTED = "interrupted"
 
 
 class Session:
     """An incremental solver. `deadline` is a time on the monotonic clock, or None for no limit."""
 
-    def __init__(self, deadline: float | None = None) -> None:
+    def __init__(self, deadline: float | None = None, run: RunContext = DEFAULT_RUN) -> None:
         z3_version()
         import z3
 
@@ -39,6 +39,7 @@ class Session:
         self._solver = z3.Solver(ctx=self._context)
         for option, value in Z3_OPTIONS.items():
             self._solver.set(option, value)
+        self._run = run
         self.deadline = deadline
         self.queries = 0
         self.why = ""
@@ -49,28 +50,23 @@ class Session:
         for text in texts:
             self._solver.from_string(text)
 
-    def ask(self, literal: str, most: float | None = None) -> Reply:
-        """Check satisfiability, assuming the Boolean constant `literal`. `most` is a time limit in seconds."""
+    def ask(self, literal: str, max_seconds: float | None = None) -> Reply:
+        """Check satisfiability, assuming the Boolean constant `literal`. `max_seconds` is a time limit in seconds."""
         import z3
 
         self.queries += 1
         began = time.monotonic()
-        limits = [limit for limit in (most, self.deadline and self.deadline - began) if limit is not None]
+        limits = [limit for limit in (max_seconds, self.deadline and self.deadline - began) if limit is not None]
         if limits and min(limits) <= 0:
             return Reply.TIME
         self._solver.set("timeout", max(1, int(min(limits) * 1000)) if limits else 0xFFFFFFFF)
-        answer = self._solver.check(z3.Bool(literal, self._context))
+        answer = check_interruptibly(self._solver, self._run, z3.Bool(literal, self._context))
         if answer == z3.sat:
             return Reply.POSSIBLE
         if answer == z3.unsat:
             return Reply.IMPOSSIBLE
         self.why = str(self._solver.reason_unknown())
-        if "interrupt" in self.why:
-            return Reply.INTERRUPTED
-        if "timeout" in self.why or "cancel" in self.why:
-            out_of_time = bool(limits) and time.monotonic() - began >= min(limits) * 0.9
-            return Reply.TIME if out_of_time else Reply.INTERRUPTED
-        return Reply.UNKNOWN
+        return Reply.TIME if limits and time.monotonic() - began >= min(limits) * 0.9 else Reply.UNKNOWN
 
     def make_model_reader(self, values: Callable[[str], tuple[str, ...] | None]) -> Callable[[str, str], Raw]:
         """Return a function that reads a constant from the last model, given its name and sort.

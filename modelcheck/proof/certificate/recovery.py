@@ -45,7 +45,7 @@ def check_recovery(
     differences = list(
         _compare_queries(folder, [path for path in manifest.files if path.startswith(RECOVERY)], queries)
     )
-    with process_pool(solving.processes) as pool:
+    with process_pool(solving.run.jobs, run=solving.run) as pool:
         answers = dict(zip(queries, pool.map(cvc5_answer, queries.values(), repeat(solving.seconds)), strict=True))
     wrong += differences if is_this_build(manifest.made_by) else []
     wrong += [f"{path}: cvc5 found a state from which all schedules fail" for path in answers if answers[path] == "sat"]

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from oneleader.build_id import is_this_build
 from oneleader.modelcheck.base.executor import process_pool
-from oneleader.modelcheck.checkpoint.result_cache import map_cached
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import ProofError, check_refutation, read_drup, write_dimacs
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
@@ -45,10 +45,10 @@ Answers = list[tuple[str, bytes]]
 
 @immutable
 class Cvc5Options:
-    """The options for cvc5: the time limit per goal, the number of processes, and a directory for its proofs."""
+    """The options for cvc5: the time limit per goal, the run with the workers, and a directory for its proofs."""
 
     seconds: float
-    processes: int
+    run: RunContext = DEFAULT_RUN
     proofs: Path | None = None
 
 
@@ -116,7 +116,7 @@ def check_size(
     if solving.proofs is not None:
         _write_proofs(solving.proofs / name, rebuilt, answers)
     answered = time.monotonic()
-    refutations = _check_refutations(folder / name, listed, group, size, setting)
+    refutations = _check_refutations(folder / name, listed, group, size, setting, solving.run)
     wrong_refutations = (*refutations.wrong, *(refutations.differences if is_strict else ()))
     titles = {obligation.name: obligation.title for obligation in rebuilt}
     retitled = [
@@ -154,7 +154,7 @@ def _select_hypotheses(
     hypotheses differently. A goal that Z3 does not prove keeps its stored selection, unless that selection is
     `refuted`. Z3 is not trusted here: omitting hypotheses can only make a goal harder to prove."""
     count = None if size.size == ANY else int(size.size)
-    (proof,) = discharge({count: setting}, invariant, solving.seconds, solving.processes, lambda _: None)
+    (proof,) = discharge({count: setting}, invariant, solving.seconds, solving.run.quiet())
     selected = {
         name: {goal: used for goal, used in uses.items() if (name, goal) not in refuted}
         for name, uses in size.uses.items()
@@ -175,7 +175,7 @@ def _check_stored_obligations(
     ]
     if not len(stored) == len(size.obligations) == sum(path.endswith(".smt2") for path in listed):
         yield f"{name}: the stored obligations are not those that the manifest lists"
-    answers = _solve(stored, Cvc5Options(min(solving.seconds, TRIAL_SECONDS), solving.processes))
+    answers = _solve(stored, Cvc5Options(min(solving.seconds, TRIAL_SECONDS), solving.run))
     for obligation, results in zip(stored, answers, strict=True):
         if len(results) != len(obligation.goals) or any(answer == "sat" for answer, _ in results):
             yield f"{name}/{obligation.name}.smt2 does not prove the goals that the manifest lists"
@@ -248,11 +248,12 @@ def check_scripts(name: str, scripts: Sequence[ObligationFile], solving: Cvc5Opt
 def _solve(obligations: Sequence[ObligationFile], solving: Cvc5Options) -> list[Answers]:
     """Give the obligations to cvc5."""
     ask = _solve_without_proofs if solving.proofs is None else cvc5_proofs
-    about = (cvc5_version(), solving.proofs is None)
-    texts = [obligation.text for obligation in obligations]
-    with process_pool(solving.processes) as pool:
+    about, texts = (cvc5_version(), solving.proofs is None), [obligation.text for obligation in obligations]
+    with process_pool(max(min(solving.run.jobs, len(texts)), 1), run=solving.run) as pool:
         return list(
-            map_cached(about, texts, lambda remaining: pool.map(ask, remaining, repeat(solving.seconds)), _is_decided)
+            solving.run.cache.map(
+                about, texts, lambda remaining: pool.map(ask, remaining, repeat(solving.seconds)), _is_decided
+            )
         )
 
 
@@ -318,7 +319,7 @@ class _RefutationResults:
 
 
 def _check_refutations(
-    folder: Path, listed: Sequence[str], group: ClaimGroup, size: ClaimedSize, setting: Setting
+    folder: Path, listed: Sequence[str], group: ClaimGroup, size: ClaimedSize, setting: Setting, run: RunContext
 ) -> _RefutationResults:
     """Check the DRUP refutations of one size against rebuilt clauses."""
     # A title is only a comment in the clauses, but it is part of their hash, so use the wording of the author.
@@ -343,7 +344,7 @@ def _check_refutations(
 
     claims = [(goal, expected[goal], _hash_file(folder / f"{goal}.drup")) for goal in goals]
     about = "a refutation is checked", setting, group.told.invariant, size.uses
-    problems = map_forked(check_goal, claims, about, lambda problem: not problem)
+    problems = map_forked(check_goal, claims, run, about, lambda problem: not problem)
     for goal, problem in zip(goals, problems, strict=True):
         if problem:
             (differences if problem == OTHER_CLAUSES else wrong).append(f"/{goal}{problem}")

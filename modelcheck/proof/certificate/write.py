@@ -17,7 +17,7 @@ from __future__ import annotations
 import hashlib
 import json
 import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, replace
 from errno import ENOTDIR
@@ -26,6 +26,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from oneleader.build_id import describe_build
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.system_files import has_user_files
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
@@ -166,7 +167,7 @@ def save_certificate(
     proof: Proof,
     folder: Path,
     version: str,
-    notify: Callable[[str], None],
+    run: RunContext,
     contents: CertificateOptions = CertificateOptions(),
 ) -> None:
     """Write a certificate for the proved sizes to `folder`, either completely or not at all.
@@ -175,7 +176,7 @@ def save_certificate(
         proof: The proof to certify.
         folder: The output directory. An existing certificate there is replaced.
         version: The version of Oneleader to record as the author.
-        notify: Receives progress messages.
+        run: The run that provides the workers and receives progress.
         contents: The optional parts to include.
 
     Raises:
@@ -185,19 +186,17 @@ def save_certificate(
     """
     check_output_directory(folder)
     with replace_directory_atomically(folder) as staging:
-        _write_files(proof, staging, version, notify, contents)
+        _write_files(proof, staging, version, run, contents)
 
 
-def _write_files(
-    proof: Proof, folder: Path, version: str, notify: Callable[[str], None], contents: CertificateOptions
-) -> None:
+def _write_files(proof: Proof, folder: Path, version: str, run: RunContext, contents: CertificateOptions) -> None:
     files: dict[str, bytes] = {
         "spec.elect": proof.original.source.text.encode(),
         "proof.elect": proof.protocol.source.text.encode(),
     }
-    first = _build_group(proof, files, notify, contents)
+    first = _build_group(proof, files, run, contents)
     beside = [
-        {"without": without_to_json(part.without), **_build_group(part, files, notify, contents)}
+        {"without": without_to_json(part.without), **_build_group(part, files, run, contents)}
         for part in proof.beside
         if any(size.proved for size in part.sizes)
     ]
@@ -234,7 +233,7 @@ def _write_files(
 
 
 def _build_group(
-    proof: Proof, files: dict[str, bytes], notify: Callable[[str], None], contents: CertificateOptions
+    proof: Proof, files: dict[str, bytes], run: RunContext, contents: CertificateOptions
 ) -> dict[str, Any]:
     """Return the manifest's entry for one group of properties, and add its obligations to `files`."""
     sizes: list[dict[str, Any]] = []
@@ -245,7 +244,7 @@ def _build_group(
         name = format_size(size.size)
         for obligation in size.answers:
             files[f"{prefix}{name}/{obligation.file.name}.smt2"] = obligation.file.text.encode()
-        refuted, left_out = _build_refutations(proof, size, files, notify, contents)
+        refuted, left_out = _build_refutations(proof, size, files, run, contents)
         sizes.append(
             {
                 "size": name,
@@ -281,7 +280,7 @@ def _goals_to_json(obligation: ObligationResult, uses: Uses) -> list[dict[str, A
 
 
 def _build_refutations(
-    proof: Proof, size: SizeProof, files: dict[str, bytes], notify: Callable[[str], None], contents: CertificateOptions
+    proof: Proof, size: SizeProof, files: dict[str, bytes], run: RunContext, contents: CertificateOptions
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Add the refutations of one size to `files`.
 
@@ -297,11 +296,11 @@ def _build_refutations(
     left_out: dict[str, str] = {}
     if goals:
         conditions = f"{len(goals)} verification conditions"
-        notify(f"{size.description}: splitting the obligations into {conditions} for the certificate")
+        run.report(f"{size.description}: splitting the obligations into {conditions} for the certificate")
     named = {name: (title, obligation) for name, title, obligation in goals}
     about = "a refutation", setting, proof.clauses, size.uses, contents.clauses
     results = map_forked(
-        lambda name: _refute_goal(setting, *named[name], contents), [name for name, _, _ in goals], about
+        lambda name: _refute_goal(setting, *named[name], contents), [name for name, _, _ in goals], run, about
     )
     for (name, _, _), result in zip(goals, results, strict=True):
         if isinstance(result, str):
@@ -313,7 +312,7 @@ def _build_refutations(
         if contents.clauses:
             files[f"{place}.cnf"] = text
     if refuted:
-        notify(f"{size.description}: {len(refuted)} of {len(goals)} verification conditions have a SAT proof")
+        run.report(f"{size.description}: {len(refuted)} of {len(goals)} verification conditions have a SAT proof")
     return refuted, left_out
 
 

@@ -13,15 +13,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.inference.clause_source import ClauseSource, InvariantPart, Rank
-from oneleader.modelcheck.proof.inference.deadline import Deadline
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.immutable import immutable
 
-ProgressCallback = Callable[[str], None]
 MAX_CLAUSES_PER_CTI = 20
 """The maximum number of clauses added to exclude one CTI."""
 CTIS_PER_REPORT = 50
@@ -74,8 +73,7 @@ class BackwardSearch:
     source: ClauseSource
     tried: dict[InvariantPart, int]
     goals: list[ProofGoal]
-    until: Deadline
-    tell: ProgressCallback
+    run: RunContext
     worlds: list[WorldQueries] = field(default_factory=list)
     exempt: list[frozenset[ProofGoal]] = field(default_factory=list)
     """For each world, the goals that need no proof in it."""
@@ -113,7 +111,7 @@ class BackwardSearch:
         """Add a world in which every goal except the `exempt` ones must also be proved."""
         for part in self.tried:
             if isinstance(part, Lemma | str):
-                self.until.check()
+                self.run.check()
                 world.broken(part)
         self.worlds.append(world)
         self.exempt.append(exempt)
@@ -125,7 +123,7 @@ class BackwardSearch:
         `reached` is called at each point where a checkpoint may be taken.
 
         Raises:
-            DeadlineExceededError: The deadline has passed.
+            OutOfTimeError: The deadline has passed.
         """
         while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in self.shown), None):
             reached()
@@ -138,14 +136,14 @@ class BackwardSearch:
         """Minimize the hypotheses of each step, because many hypotheses slow down the SMT solver.
 
         Raises:
-            DeadlineExceededError: The deadline has passed.
+            OutOfTimeError: The deadline has passed.
         """
         done: set[ProofGoal] = set()
         while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in done), None):
             done.add(aim)
             used = self.used[aim]
             for world, place, violation in self._iter_queries(aim):
-                self.until.check()
+                self.run.check()
                 before = (parts for at, parts in used.items() if at.step == place.step and at.world < place.world)
                 sure = [hypothesis for parts in before for hypothesis in parts]
                 if set(used[place]) <= set(sure):
@@ -168,7 +166,7 @@ class BackwardSearch:
         Several quorum lemmas are replaced by a single one if possible, because SMT solvers often fail to chain them.
 
         Raises:
-            DeadlineExceededError: The deadline has passed.
+            OutOfTimeError: The deadline has passed.
         """
         parts = [aim for aim in self.wanted() if not isinstance(aim, Goal)]
         for part in sorted(parts, key=self.source.weigh, reverse=True):
@@ -186,7 +184,7 @@ class BackwardSearch:
         queries = ((aim, query) for aim in wanted for query in self._iter_queries(aim))
         for aim, (world, place, violation) in queries:
             if aim in new or not old.isdisjoint(self.used[aim][place]):
-                self.until.check()
+                self.run.check()
                 allowed = (*new, *self.used.get(aim, {}).get(place, ()))
                 core = world.core(violation, [part for part in others if part in allowed or not _is_detour(aim, part)])
                 if core is None:
@@ -235,7 +233,7 @@ class BackwardSearch:
         for rank in ranks:
             known = [hypothesis for hypothesis in wanted if may_help(hypothesis, rank)]
             while True:
-                self.until.check()
+                self.run.check()
                 others = [
                     hypothesis for hypothesis in self.tried if hypothesis not in wanted and may_help(hypothesis, rank)
                 ]
@@ -254,7 +252,9 @@ class BackwardSearch:
         if self.states % CTIS_PER_REPORT == 0:
             wanted = self.wanted()
             left = sum(hypothesis not in self.shown for hypothesis in wanted)
-            self.tell(f"examined {self.states} counterexamples to induction; {left} of {len(wanted)} clauses remain")
+            self.run.report(
+                f"examined {self.states} counterexamples to induction; {left} of {len(wanted)} clauses remain"
+            )
         excluding = [
             item for item in self.source.find_excluding_clauses(world.before, model, rank) if item not in self.tried
         ]

@@ -9,6 +9,7 @@ from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.circuit_solver import CircuitSolver
 from oneleader.modelcheck.proof.encode.logic import Term
 from oneleader.modelcheck.proof.encode.numbers import split_factor
@@ -23,11 +24,15 @@ class OrderEncodingBuilder(CnfBuilder):
     go directly to `solver`, so `clauses` holds only the constraints.
     """
 
-    def __init__(self, setting: Setting, numbers: Sequence[int], ranges: Mapping[str, Sequence[int]]) -> None:
+    def __init__(
+        self,
+        setting: Setting,
+        numbers: Sequence[int],
+        ranges: Mapping[str, Sequence[int]],
+        run: RunContext = DEFAULT_RUN,
+    ) -> None:
         super().__init__(setting)
-        self.numbers = numbers
-        self._ranges = ranges
-        self.solver = CircuitSolver()
+        self.numbers, self._ranges, self.solver = numbers, ranges, CircuitSolver(run)
         self._within: dict[Term, list[int]] = {}
         self._compared: dict[tuple[Term, Term, int], int] = {}
 

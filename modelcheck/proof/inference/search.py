@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 
-from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, checkpoint_periodically, compute_cached, digest_key
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
 from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
-from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch, Checkpoint, ProgressCallback
+from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch, Checkpoint
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, SINGLE_PROCESS, ClauseSource, InvariantPart
-from oneleader.modelcheck.proof.inference.deadline import Deadline
 from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
@@ -23,8 +23,8 @@ from oneleader.spec.immutable import immutable
 SAMPLED_SIZES = (1, 2, 3, 4, 5)
 """Quorums of 3 processes are so small that many clauses hold only there, and some hold for 3 and 4 but not for 5."""
 
-SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool], ClauseSource]
-"""Creates a source from the settings, the singleton kinds, and whether clauses may mention past leaders."""
+SourceFactory = Callable[[Mapping[int, Setting], frozenset[str], bool, RunContext], ClauseSource]
+"""Creates a source from the settings, the singleton kinds, whether clauses may mention past leaders, and a run."""
 
 
 @immutable
@@ -51,12 +51,11 @@ class InvariantSearch:
         create_source: Creates the source of clauses.
         settings: The setting for each size.
         singletons: The kinds that have exactly one process.
-        notify: Receives progress messages.
-        until: The deadline of the search.
+        run: The run that limits the search.
 
     Raises:
         UnprovableError: The spec uses a feature that the search does not support. The methods also raise this.
-        DeadlineExceededError: The deadline has passed. The methods also raise this.
+        OutOfTimeError: The deadline has passed. The methods also raise this.
     """
 
     def __init__(
@@ -65,17 +64,17 @@ class InvariantSearch:
         create_source: SourceFactory,
         settings: Mapping[int, Setting],
         singletons: frozenset[str],
-        notify: ProgressCallback,
-        until: Deadline,
+        run: RunContext,
     ) -> None:
+        self._run = run
         original = settings[FIRST_SIZE].protocol
         self._is_consensus = has_paxos_acceptors(original)
         reduced = None if self._is_consensus else reduce_pair_token(original)
         if reduced is not None:
             settings = {size: replace(setting, protocol=reduced) for size, setting in settings.items()}
         self._settings, self._singletons, first = settings, singletons, settings[FIRST_SIZE]
-        source = create_source(settings, singletons, reduced is None)
-        notify(f"sampled {source.sample_count} reachable states to rule out candidate clauses")
+        source = create_source(settings, singletons, reduced is None, run)
+        run.report(f"sampled {source.sample_count} reachable states to rule out candidate clauses")
         lemmas = list(source.lemmas)
         names = [item.name for item in list_state_properties(first) if item.name != MINORITY_CANNOT_ELECT]
         if reduced is not None:
@@ -85,9 +84,11 @@ class InvariantSearch:
         self._state_goals = [item.name for item in list_state_goals(first) if item.name in names]
         goals = [*self._state_goals, *(item.name for item in list_step_goals(first)), FAILURE]
         numbered = {item: at - len(tried) for at, item in enumerate(tried)}
-        self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), until, notify)
-        self._cache_key = digest_key((name, settings, singletons, tried))
-        self._shared = (*source.templates, *tried)
+        self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), run)
+        self._cache_key, self._shared = (
+            run.cache.digest((name, settings, singletons, tried)),
+            (*source.templates, *tried),
+        )
         self._stages: list[_Stage] = []
 
     def find_invariant(self) -> Invariant | None:
@@ -115,7 +116,7 @@ class InvariantSearch:
 
     def _search(self, stages: Sequence[_Stage], *, drops_redundant: bool) -> Invariant | None:
         self._stages += [stage for stage in stages if stage.size in self._settings]
-        entry = CacheEntry[Checkpoint]((self._cache_key, "so far"), self._shared)
+        entry = CacheEntry[Checkpoint](self._run.cache, (self._cache_key, "so far"), self._shared)
 
         def run_remaining_stages() -> Invariant | None:
             if not all(self._run_stage(stage, entry) for stage in self._stages[len(self._backward.worlds) :]):
@@ -123,16 +124,17 @@ class InvariantSearch:
             if drops_redundant:
                 self._backward.drop_redundant_parts()
             result = _build_invariant(self._backward)
-            self._backward.tell(f"found a candidate invariant with {len(result.parts)} clauses")
+            self._run.report(f"found a candidate invariant with {len(result.parts)} clauses")
             return result
 
         sizes = [stage.size for stage in self._stages]
-        return compute_cached((self._cache_key, sizes), run_remaining_stages, among=self._shared)
+        return self._run.cache.compute((self._cache_key, sizes), run_remaining_stages, shared=self._shared)
 
     def _add_world(self, stage: _Stage) -> None:
-        setting = abstract_quorums(self._settings[stage.size], self._singletons)
-        source = self._backward.source
-        self._backward.add(WorldQueries(SmallWorld(setting, source.list_numbers(stage.size)), source), stage.exempt)
+        setting, source = abstract_quorums(self._settings[stage.size], self._singletons), self._backward.source
+        self._backward.add(
+            WorldQueries(SmallWorld(setting, source.list_numbers(stage.size), self._run), source), stage.exempt
+        )
 
     def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint]) -> bool:
         """Add a world and prove the goals in it, unless a checkpoint is past it. Return whether all were proved."""
@@ -143,10 +145,10 @@ class InvariantSearch:
                 return True
             if len(backward.worlds) == len(checkpoint.exempt):
                 backward.restore_checkpoint(checkpoint)
-        with checkpoint_periodically(entry, backward.make_checkpoint) as reached:
+        with entry.save_periodically(backward.make_checkpoint) as reached:
             unproved = backward.prove_goals(reached)
         if unproved is not None:
-            backward.tell(f"this search found no clauses that preserve {unproved.name}")
+            self._run.report(f"this search found no clauses that preserve {unproved.name}")
             return False
         if stage.size != SINGLE_PROCESS:
             backward.minimize_hypotheses()

@@ -15,6 +15,7 @@ from itertools import combinations, pairwise, product
 import numpy as np
 from numpy.typing import NDArray
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims, make_history_claim
@@ -70,9 +71,9 @@ class SmallWorld:
         MissingSolverError: No SAT solver is installed.
     """
 
-    def __init__(self, setting: Setting, numbers: Sequence[int]) -> None:
+    def __init__(self, setting: Setting, numbers: Sequence[int], run: RunContext = DEFAULT_RUN) -> None:
         self.setting = setting
-        self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting))
+        self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting), run)
         self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
         self._meanings = define_exact_quorums(setting)

@@ -134,10 +134,10 @@ def _check_spec(protocol: Protocol, guarantee: Guarantee) -> str:
 
 def _find_unproved(files: Sequence[ObligationFile], build_samples: Callable[[], Sequence[ObligationFile]]) -> str:
     """Return the first goal that is not proved, or an empty string. The speed of the machine does not affect it."""
-    with open_z3_pool(1) as pool:
+    with open_z3_pool() as pool:
 
         def list_failures(file: ObligationFile, seconds: float) -> list[tuple[str, str]]:
-            answers = [answer for answer, _ in pool.submit(z3_answers, file.text, seconds, True).result()]
+            answers = [answer for answer, _ in pool.call(z3_answers, file.text, seconds, True)]
             answers += ["no answer"] * (len(file.goals) - len(answers))
             return [(goal, answer) for goal, answer in zip(file.goals, answers, strict=True) if answer != UNSAT]
 

@@ -11,6 +11,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.survivors import list_crashable_groups
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
@@ -29,7 +30,9 @@ OWN_QUORUM_SECONDS = 30.0
 """The query limit with per-process quorums. The queries are harder, and the search that they replace is far larger."""
 
 
-def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = False) -> bool:
+def prove_recovers(
+    model: Model, claim: Property, *, assumes_bounds: bool = False, run: RunContext = DEFAULT_RUN
+) -> bool:
     """Return whether a `recovers` is proved for a model whose safety search has finished without a violation.
 
     With `assumes_bounds`, only states in which the variables are within the model's bounds need to recover.
@@ -42,24 +45,26 @@ def prove_recovers(model: Model, claim: Property, *, assumes_bounds: bool = Fals
     if setting.crashes and not any(list_crashable_groups(model, claim)):
         return False  # nodes would have to restart first, and the state after that may be beyond the bounds
     if claim.quorum_is_own:
-        model = _verify_all_invariants(model)
+        model = _verify_all_invariants(model, run)
     selected = [other for other in properties if model.only is None or other.name in model.only]
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
-        return is_provable(setting, invariant, claim.name, OWN_QUORUM_SECONDS if claim.quorum_is_own else QUERY_SECONDS)
+        return is_provable(
+            setting, invariant, claim.name, OWN_QUORUM_SECONDS if claim.quorum_is_own else QUERY_SECONDS, run
+        )
 
     try:
         known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))
         if is_proved(known):
             return True
-        lemmas = _encode_lemmas(setting, verified)
+        lemmas = _encode_lemmas(setting, verified, run)
         return bool(lemmas) and is_proved((*known, *lemmas))
     except (UnprovableError, MissingSolverError):
         return False
 
 
-def _verify_all_invariants(model: Model) -> Model:
+def _verify_all_invariants(model: Model, run: RunContext) -> Model:
     """Return the model with all its invariants selected, if a search shows that they hold.
 
     With per-process quorums, that search is far smaller than the one for recovery, which the invariants can replace.
@@ -68,9 +73,10 @@ def _verify_all_invariants(model: Model) -> Model:
     names = frozenset(claim.name for claim in claims if claim.kind in IN_EVERY_STATE)
     if model.only is None or names <= model.only:
         return model
-    exploration = explore(replace(model, only=names), Options())
+    exploration = explore(replace(model, only=names), Options().with_run(run))
     if exploration.is_interrupted:
         raise KeyboardInterrupt
+    run.check()
     return replace(model, only=model.only | names) if exploration.answer is Answer.HOLDS else model
 
 
@@ -84,9 +90,9 @@ def _encode_verified(setting: Setting, verified: tuple[str, ...]) -> tuple[Claim
 
 
 @lru_cache(maxsize=1)
-def _encode_lemmas(setting: Setting, verified: tuple[str, ...]) -> tuple[Claim, ...]:
+def _encode_lemmas(setting: Setting, verified: tuple[str, ...], run: RunContext) -> tuple[Claim, ...]:
     quantified = replace(setting, quantified=True)
-    lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False)
+    lemmas = derive_lemmas(quantified, build_invariant(quantified, verified), about_tokens=False, run=run)
     return tuple(to_claim(setting, lemma) for lemma in lemmas)
 
 

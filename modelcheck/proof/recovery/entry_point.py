@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Property
@@ -18,7 +19,7 @@ class ScheduleProver:
 
     assumes_bounds: bool = False
 
-    def __call__(self, model: Model, claim: Property) -> bool:
+    def __call__(self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN) -> bool:
         from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
 
-        return prove_recovers(model, claim, assumes_bounds=self.assumes_bounds)
+        return prove_recovers(model, claim, assumes_bounds=self.assumes_bounds, run=run)

@@ -7,13 +7,14 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
 
-from oneleader.modelcheck.proof.discharge import Tell, discharge
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.proof.attempts import ProofOptions
+from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
-from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.goals import is_provable, prove_goal
 from oneleader.modelcheck.proof.recovery.lemmas import (
     QUERY_SECONDS,
@@ -37,7 +38,9 @@ LEMMA_SIZE = 3
 """The cluster size at which lemmas are selected. They are then proved for every size, like any other clause."""
 
 
-def add_recovery(proof: Proof, wanted: ProofOptions, notify: Tell, goals: Sequence[str] | None = None) -> Proof:
+def add_recovery(
+    proof: Proof, wanted: ProofOptions, run: RunContext = DEFAULT_RUN, goals: Sequence[str] | None = None
+) -> Proof:
     """Prove recovery goals for the sizes whose safety is proved. A goal that is not shown changes nothing.
 
     By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader.
@@ -48,18 +51,18 @@ def add_recovery(proof: Proof, wanted: ProofOptions, notify: Tell, goals: Sequen
         return proof
     if goals is None:
         goals = [CAN_ELECT, *(claim.name for claim in list_recovers(proof.original))]
-    notify("proving that the cluster can recover")
-    results = {goal: _prove(proof, goal, sizes, wanted) for goal in goals}
+    run.report("proving that the cluster can recover")
+    results = {goal: _prove(proof, goal, sizes, wanted, run) for goal in goals}
     missing = [goal for goal in goals if len(results[goal]) < len(sizes)]
     if missing and wanted.search:
-        extended = _add_lemmas(proof, wanted, notify)
+        extended = _add_lemmas(proof, wanted, run)
         if extended is not None:
             proof = extended
             for goal in missing:
-                results[goal] = max(results[goal], _prove(proof, goal, sizes, wanted), key=len)
+                results[goal] = max(results[goal], _prove(proof, goal, sizes, wanted, run), key=len)
     if CAN_ELECT in results:
         remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
-        results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted)
+        results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
     return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
 
 
@@ -92,23 +95,25 @@ def _instantiate(
     return setting, build_invariant(setting, clauses).claims
 
 
-def _prove(proof: Proof, goal: str, sizes: Sequence[int | None], wanted: ProofOptions) -> list[RecoveryProof]:
-    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds)
+def _prove(
+    proof: Proof, goal: str, sizes: Sequence[int | None], wanted: ProofOptions, run: RunContext
+) -> list[RecoveryProof]:
+    return prove_goal(partial(instantiate, proof), goal, sizes, wanted.seconds, run)
 
 
-def _add_lemmas(proof: Proof, wanted: ProofOptions, notify: Tell) -> Proof | None:
+def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | None:
     """Return the proof with a stronger invariant, or None if there are no lemmas that hold for all its sizes."""
     with suppress(UnprovableError):
         setting = replace(proof.setting(LEMMA_SIZE), quantified=True)
-        lemmas = derive_lemmas(setting, build_invariant(setting, proof.clauses), about_tokens=True)
+        lemmas = derive_lemmas(setting, build_invariant(setting, proof.clauses), about_tokens=True, run=run)
         if not lemmas:
             return None
         added = tuple(ClauseDeclaration(lemma.name, lemma.description, lemma.expression) for lemma in lemmas)
         clauses = (*proof.clauses, *(lemma.name for lemma in lemmas))
         extended = replace(proof, protocol=append_clauses(proof.protocol, added), clauses=clauses)
         settings = {size.size: extended.setting(size.size) for size in proof.sizes if size.proved}
-        notify(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
-        proofs = discharge(settings, clauses, wanted.seconds, wanted.processes, notify, earlier=proof.sizes)
+        run.report(f"recovery needs a stronger invariant; proving safety again with {len(clauses)} clauses")
+        proofs = discharge(settings, clauses, wanted.seconds, run, earlier=proof.sizes)
         results = {size.size: size for size in proofs}
         if all(size.proved for size in results.values()):
             sizes = tuple(results.get(size.size, size) for size in proof.sizes)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation, Side, list_sides
@@ -21,14 +22,16 @@ TEMPLATE_SIZE = 5
 generalize."""
 
 
-def prove_goal(instantiate: Instantiate, goal: str, sizes: Sequence[int | None], seconds: float) -> list[RecoveryProof]:
+def prove_goal(
+    instantiate: Instantiate, goal: str, sizes: Sequence[int | None], seconds: float, run: RunContext = DEFAULT_RUN
+) -> list[RecoveryProof]:
     """Return proofs of a goal for as many of the sizes as possible. `seconds` limits each solver query."""
     proofs: dict[int | None, RecoveryProof] = {}
     hints: tuple[Schedule, ...] = ()
     fixed_sizes = {size for size in sizes if size is not None} | ({TEMPLATE_SIZE} if None in sizes else set())
     with suppress(UnprovableError):
         for size in sorted(fixed_sizes):
-            if (strategies := _prove_fixed_size(*instantiate(size), goal, hints, seconds)) is not None:
+            if (strategies := _prove_fixed_size(*instantiate(size), goal, hints, seconds, run)) is not None:
                 proofs[size] = RecoveryProof(goal, size, strategies)
                 hints = tuple(dict.fromkeys(schedule for strategy in strategies for schedule in strategy.schedules))
             elif size > 2:  # failures are slow, and a larger cluster rarely succeeds where a smaller one has failed
@@ -37,15 +40,17 @@ def prove_goal(instantiate: Instantiate, goal: str, sizes: Sequence[int | None],
             setting, invariant = instantiate(None)
             (side,) = list_sides(setting, goal)
             strategy = Strategy(proofs[TEMPLATE_SIZE].strategies[0].schedules)
-            if z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds)[0] == UNSAT:
+            if z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT:
                 proofs[None] = RecoveryProof(goal, None, (strategy,))
     return [proofs[size] for size in sizes if size in proofs]
 
 
-def is_provable(setting: Setting, invariant: Sequence[Claim], goal: str, seconds: float) -> bool:
+def is_provable(
+    setting: Setting, invariant: Sequence[Claim], goal: str, seconds: float, run: RunContext = DEFAULT_RUN
+) -> bool:
     """Return whether a goal is proved for one fixed size. This is quicker than `prove_goal`, which shortens proofs."""
     with suppress(UnprovableError):
-        return _prove_fixed_size(setting, invariant, goal, (), seconds, minimizes=False) is not None
+        return _prove_fixed_size(setting, invariant, goal, (), seconds, run, minimizes=False) is not None
     return False
 
 
@@ -55,18 +60,19 @@ def _prove_fixed_size(
     goal: str,
     hints: Sequence[Schedule],
     seconds: float,
+    run: RunContext,
     minimizes: bool = True,
 ) -> tuple[Strategy, ...] | None:
     strategies = []
     for side in list_sides(setting, goal):
         obligation = RecoveryObligation(setting, invariant, goal, side)
-        strategy = synthesize(obligation, hints, seconds)
+        strategy = synthesize(obligation, hints, seconds, run)
         if strategy is None:
             return None
         # With per-process quorums the groups grow, and each needless schedule slows down the query for the next one.
         has_own_quorums = obligation.claim is not None and obligation.claim.quorum_is_own
         if (minimizes or has_own_quorums) and strategy.schedules != tuple(hints):  # Hints are already minimized.
-            strategy = minimize(obligation, strategy, seconds)
+            strategy = minimize(obligation, strategy, seconds, run)
         strategies.append(strategy)
         hints = strategy.schedules
     return tuple(strategies)

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
-from concurrent.futures import Executor
 from dataclasses import replace
+from functools import partial
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.reference_recovers import holds
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
 from oneleader.modelcheck.proof.encode.logic import conjunction, disjunction, subterms
@@ -24,7 +25,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
 from oneleader.modelcheck.proof.encode.setting import Setting, base_view
 from oneleader.modelcheck.proof.encode.values import make_founders_set
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
-from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
+from oneleader.modelcheck.proof.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.founders import find_founder_variables, kind_of
@@ -38,7 +39,9 @@ SAMPLED_STATES = 60
 TOKEN_LEMMA = "quorum_knows_led_tokens"
 
 
-def derive_lemmas(setting: Setting, invariant: Invariant, *, about_tokens: bool) -> tuple[Property, ...]:
+def derive_lemmas(
+    setting: Setting, invariant: Invariant, *, about_tokens: bool, run: RunContext = DEFAULT_RUN
+) -> tuple[Property, ...]:
     """Return new clauses that hold wherever the invariant has held so far, at the fixed size of the setting.
 
     Raises:
@@ -49,7 +52,7 @@ def derive_lemmas(setting: Setting, invariant: Invariant, *, about_tokens: bool)
     claims = {lemma.name: to_claim(setting, lemma) for lemma in candidates}
     # Recovery proofs ignore clauses about messages, so a lemma that follows only from those is still needed.
     usable = [claim for claim in invariant.claims if not _mentions_messages(setting, claim)]
-    with open_z3_pool(1) as pool:
+    with open_z3_pool(run) as pool:
         lemmas = _drop_implied(pool, setting, usable, list(claims.values()))
         lemmas = _run_houdini(pool, setting, invariant, lemmas)
         names = {lemma.name for lemma in _drop_implied(pool, setting, usable, lemmas, keeps_earlier=True)}
@@ -63,7 +66,7 @@ def select_inductive(setting: Setting, invariant: Invariant, candidates: Sequenc
     """
     kinds = dict.fromkeys(map(kind_of, find_founder_variables(setting.protocol)))
     founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
-    with open_z3_pool(1) as pool:
+    with open_z3_pool() as pool:
         return _run_houdini(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))
 
 
@@ -121,7 +124,7 @@ def _mentions_messages(setting: Setting, claim: Claim) -> bool:
 
 
 def _drop_implied(
-    pool: Executor, setting: Setting, known: Sequence[Claim], lemmas: Sequence[Claim], *, keeps_earlier: bool = False
+    pool: Z3Pool, setting: Setting, known: Sequence[Claim], lemmas: Sequence[Claim], *, keeps_earlier: bool = False
 ) -> list[Claim]:
     """Remove the lemmas that follow from the known clauses and, with `keeps_earlier`, from the lemmas before them."""
 
@@ -140,7 +143,7 @@ def _drop_implied(
 
 
 def _run_houdini(
-    pool: Executor, setting: Setting, invariant: Invariant, lemmas: list[Claim], initially: tuple[Goal, ...] = ()
+    pool: Z3Pool, setting: Setting, invariant: Invariant, lemmas: list[Claim], initially: tuple[Goal, ...] = ()
 ) -> list[Claim]:
     """Return the largest subset of the lemmas that is inductive relative to the invariant."""
     texts: dict[object, str] = {}
@@ -157,14 +160,14 @@ def _run_houdini(
 
 
 def _find_unproved(
-    pool: Executor, setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
+    pool: Z3Pool, setting: Setting, obligation: Obligation, names: Collection[str], texts: dict[object, str]
 ) -> set[str]:
     """Return the named goals that are not proved. `texts` caches the rendered hypotheses of one setting."""
     goals = [goal.name for goal in obligation.goals if goal.name in names]
     if not goals:
         return set()
     query = render_obligation(setting, obligation, {}, texts, only=goals)
-    answers = pool.submit(z3_answers, query, QUERY_SECONDS, reuses_context=True).result()
+    answers = pool.call(partial(z3_answers, reuses_context=True), query, QUERY_SECONDS)
     if len(answers) != len(goals):
         return set(goals)
     return {goal for goal, (answer, _) in zip(goals, answers, strict=True) if answer != UNSAT}

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import cache
 from itertools import product
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.reference_recovers import holds
 from oneleader.modelcheck.proof.encode.concrete_states import Raw, decode_state
 from oneleader.modelcheck.proof.recovery.obligation import GREATEST_TOKEN, RecoveryObligation
@@ -29,27 +30,34 @@ Mail = frozenset[tuple[tuple[str, int, int], Packet]]
 """The newest undelivered message for each message type, sender and receiver."""
 
 
-def synthesize(obligation: RecoveryObligation, hints: Iterable[Schedule], seconds: float) -> Strategy | None:
+def synthesize(
+    obligation: RecoveryObligation, hints: Iterable[Schedule], seconds: float, run: RunContext = DEFAULT_RUN
+) -> Strategy | None:
     """Return a strategy that the solver has proved for a fixed size, or None if none was found.
 
     Args:
         obligation: The goal and the survivors.
         hints: Schedules to try first, such as those of another cluster size.
         seconds: The time limit for each solver query.
+        run: The run that can stop the solver.
     """
     first = Strategy(tuple(hints) or ((),))  # the empty schedule excludes states that already satisfy the goal
     second = replace(first, any_coordinator=True)
     is_different = obligation.list_coordinators(first) != obligation.list_coordinators(second)
     if obligation.claim is not None and obligation.claim.quorum_is_own:
-        return _extend(obligation, second, seconds)  # The survivor with the greatest token may not be a member.
-    return _extend(obligation, first, seconds) or (_extend(obligation, second, seconds) if is_different else None)
+        return _extend(obligation, second, seconds, run)  # The survivor with the greatest token may not be a member.
+    return _extend(obligation, first, seconds, run) or (
+        _extend(obligation, second, seconds, run) if is_different else None
+    )
 
 
-def is_proved(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> bool:
-    return z3_values(obligation.write(strategy), seconds)[0] == UNSAT
+def is_proved(
+    obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext = DEFAULT_RUN
+) -> bool:
+    return z3_values(obligation.write(strategy), seconds, run)[0] == UNSAT
 
 
-def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> Strategy | None:
+def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext) -> Strategy | None:
     """Add a schedule for each counterexample until there are no more counterexamples."""
     setting, side = obligation.rounds.setting, obligation.side
     assert side is not None
@@ -61,7 +69,7 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float) 
     ]
     terms = [obligation.rounds.start(symbol, tuple(processes[n] for n in numbers)) for symbol, numbers in cells]
     while len(strategy.schedules) <= MAX_SCHEDULES:
-        answer, texts = z3_values(obligation.write(strategy, (GREATEST_TOKEN, *terms)), seconds)
+        answer, texts = z3_values(obligation.write(strategy, (GREATEST_TOKEN, *terms)), seconds, run)
         if answer != "sat":
             return strategy if answer == UNSAT else None
         greatest_token, *values = map(_parse_value, texts)
@@ -76,11 +84,13 @@ def _extend(obligation: RecoveryObligation, strategy: Strategy, seconds: float) 
     return None
 
 
-def minimize(obligation: RecoveryObligation, strategy: Strategy, seconds: float) -> Strategy:
+def minimize(
+    obligation: RecoveryObligation, strategy: Strategy, seconds: float, run: RunContext = DEFAULT_RUN
+) -> Strategy:
     """Remove the schedules that a proved strategy does not need."""
     for schedule in strategy.schedules[:-1]:
         smaller = replace(strategy, schedules=tuple(other for other in strategy.schedules if other != schedule))
-        if is_proved(obligation, smaller, seconds):
+        if is_proved(obligation, smaller, seconds, run):
             strategy = smaller
     return strategy
 

@@ -9,6 +9,7 @@ from oneleader.cli.options.builder import Argument, Option
 from oneleader.cli.options.shared import (
     PROGRESS,
     Faults,
+    Jobs,
     MoreSpecs,
     Network,
     On,
@@ -74,6 +75,7 @@ class ProveOptions:
             metavar="SECONDS",
         ),
     ] = 600.0
+    jobs: Jobs = None
     on: On = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("proof")] = False
@@ -91,7 +93,8 @@ class ProveOptions:
     verbose: Annotated[
         bool, Option("Also print the inferred invariant and the formula of each property.", ("--verbose", "-v"))
     ] = False
-    quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
+    progress: Annotated[bool | None, PROGRESS] = None
+    quiet: Annotated[bool, Option("The same as --no-progress.", ("--quiet", "-q"))] = False
 
 
 @immutable
@@ -115,6 +118,7 @@ class RecheckOptions:
     ] = None
     resume: Resume = None
     as_json: Annotated[bool, json_option("recheck")] = False
+    progress: Annotated[bool | None, PROGRESS] = None
 
 
 @immutable

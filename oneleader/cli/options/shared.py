@@ -168,7 +168,7 @@ def json_option(schema: str) -> Option:
     return Option(f"Print the result as JSON, as described in docs/{schema}.schema.json.", ("--json",))
 
 
-PROGRESS = Option("Print progress on standard error.", ("--progress/--no-progress",), shown="on a terminal")
+PROGRESS = Option("Print progress on standard error.", ("--progress/--no-progress",), shown="when slow")
 
 
 # Options for upgrades

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.search.checks import Options, build_models
-from oneleader.modelcheck.search.resume import explore_resumably
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
@@ -44,7 +44,7 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
     # Each assignment of constants has its own model, as do properties that exclude some faults.
     explorations = []
     for model in build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options):
-        explorations.append(explore_resumably(model, options))
+        explorations.append(explore(model, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
     worst = max(explorations, key=lambda exploration: (exploration.is_interrupted, SEVERITY.index(exploration.answer)))

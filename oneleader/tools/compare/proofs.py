@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
+from oneleader.modelcheck.proof.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election_promising
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.proof.result import Proof
@@ -27,31 +29,27 @@ class Proofs:
 
 
 def prove_sizes(
-    protocol: Protocol, nodes: tuple[int, ...], *, is_required: bool, is_violated: Callable[[], bool]
+    protocol: Protocol, nodes: tuple[int, ...], run: RunContext, *, is_required: bool, is_violated: Callable[[], bool]
 ) -> Proofs:
     """Prove what can be proved for these sizes and for any number of nodes.
 
     Unless a proof `is_required`, the slow search for an invariant runs only if a recovery proof is likely to follow
     from it, and if a bounded check (`is_violated`) has found no counterexample.
     """
-    wanted = ProofOptions((*nodes, None), search_seconds=600.0 if is_required else SEARCH_SECONDS)
+    options = ProofOptions((*nodes, None), search_seconds=600.0 if is_required else SEARCH_SECONDS)
     try:
-        proof = prove_from_stored(protocol, wanted, _ignore)
+        proof = prove_from_stored(protocol, options, run)
         if proof is None:
             if not is_required and (not is_election_promising(protocol) or is_violated()):
                 return Proofs({})
-            proof = prove(protocol, wanted, _ignore)
-        proof = add_recovery(proof, wanted, _ignore, goals=[CAN_ELECT])
+            proof = prove(protocol, options, run)
+        proof = add_recovery(proof, options, run, goals=[CAN_ELECT])
     except (UnprovableError, MissingSolverError) as problem:
         reason = (
             f"the prover does not support {problem.reason}" if isinstance(problem, UnprovableError) else str(problem)
         )
         return Proofs(dict.fromkeys(nodes, ProofStatus(NOT_PROVED, reason)))
     return Proofs({size: _summarize(proof, size) for size in nodes}, proof.recovery)
-
-
-def _ignore(_: str) -> None:
-    pass
 
 
 def _summarize(proof: Proof, size: int) -> ProofStatus:

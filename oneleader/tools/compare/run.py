@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -11,11 +10,12 @@ from pathlib import Path
 
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.checkpoint.result_cache import is_keeping
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.fault_tolerance.compiled import NativeEngine
 from oneleader.modelcheck.fault_tolerance.proved import ProvedTolerance
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
@@ -23,7 +23,7 @@ from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
-from oneleader.tools.compare.sizes import ProgressCallback, analyze_size, sizes_of
+from oneleader.tools.compare.sizes import analyze_size, sizes_of
 from oneleader.tools.compare.trials import SimulationResult, aggregate_results, plan_tasks
 from oneleader.tools.compare.zones import Layout, Placement, analyze_placement
 from oneleader.tools.tune.pool import start_workers
@@ -45,13 +45,12 @@ class Request:
     seconds: float | None
     memory_bytes: int | None
     prove: bool | None
-    jobs: int | None
     cluster: str | None
     checkpoints: Path | None
 
 
 def run_comparison(
-    request: Request, files: Mapping[str, str], progress: ProgressCallback, on_tolerance: Callable[[Comparison], None]
+    request: Request, files: Mapping[str, str], run: RunContext, on_tolerance: Callable[[Comparison], None]
 ) -> Comparison:
     """Compare the sizes. `files` is the generated node, and `on_tolerance` receives the results before the trials.
 
@@ -64,16 +63,18 @@ def run_comparison(
     memory = request.memory_bytes or (
         get_default_memory_limit() if has_own_limit else min(get_default_memory_limit(), DEFAULT_MEMORY_BYTES)
     )
-    seconds, jobs = request.seconds or 0.0, request.jobs or os.cpu_count() or 1
+    seconds = request.seconds or 0.0
     # Without a time limit, a resumed search would stop at the same place, so there is no point in saving it.
     checkpoints = request.checkpoints if seconds else None
-    options = Options(Limits(jobs, memory, seconds), kept=checkpoints, recovery_prover=ScheduleProver())
+    options = Options(
+        Limits(run.jobs, memory, seconds, run=run), checkpoint_directory=checkpoints, recovery_prover=ScheduleProver()
+    )
     _require_bounds(request, options)
     start_time = time.monotonic()
     search = NativeEngine(
         protocol, row, states=0 if has_own_limit else DEFAULT_STATES, seconds=seconds, memory_bytes=memory
     )
-    with search, start_workers(protocol, files, jobs, request.cluster) as work:
+    with search, start_workers(protocol, files, run.jobs, request.cluster, run.cache) as work:
         pending = {
             n: work(plan_tasks(_name_sizes(protocol, n), assumptions.world, assumptions.timers, assumptions.plan))
             for n in nodes
@@ -93,15 +94,15 @@ def run_comparison(
 
         @cache
         def collect_trials(size: int) -> SimulationResult:
-            progress(f"size {size}: simulating {assumptions.plan.trials:,} leader crashes")
+            run.report(f"size {size}: simulating {assumptions.plan.trials:,} leader crashes")
             return aggregate_results(pending[size], assumptions.plan)
 
-        for size in nodes if is_keeping() else ():
+        for size in nodes if run.cache.is_active else ():
             collect_trials(size)  # a trial is checkpointed only when its result is collected
-        proofs = _prove(request, options, progress)
+        proofs = _prove(request, options)
         engine = ProvedTolerance(proofs.recovery, search.plain, search)
         sizes = [
-            analyze_size(protocol, row, n, assumptions, engine, options, progress, proofs.safety.get(n, ProofStatus()))
+            analyze_size(protocol, row, n, assumptions, engine, options, proofs.safety.get(n, ProofStatus()))
             for n in nodes
         ]
         any_number_goal = next((proof.goal for proof in proofs.recovery if proof.size is None), None)
@@ -130,7 +131,7 @@ def _require_bounds(request: Request, options: Options) -> None:
         raise
 
 
-def _prove(request: Request, options: Options, progress: ProgressCallback) -> Proofs:
+def _prove(request: Request, options: Options) -> Proofs:
     if request.prove is False:
         return Proofs({})
 
@@ -138,8 +139,10 @@ def _prove(request: Request, options: Options, progress: ProgressCallback) -> Pr
         sizes = sizes_of(request.protocol, min(request.nodes))
         return check_size(request.protocol, request.row, sizes, options).answer is Answer.VIOLATED
 
-    progress("proving safety and fault tolerance")
-    return prove_sizes(request.protocol, request.nodes, is_required=bool(request.prove), is_violated=is_violated)
+    options.run.report("proving safety and fault tolerance")
+    return prove_sizes(
+        request.protocol, request.nodes, options.run.quiet(), is_required=bool(request.prove), is_violated=is_violated
+    )
 
 
 def _place(size: SizeResult, layout: Layout, assumptions: Assumptions) -> Placement:

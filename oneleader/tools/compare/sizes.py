@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 
-from oneleader.modelcheck.checkpoint.result_cache import compute_cached
 from oneleader.modelcheck.fault_tolerance.scenarios import INTERRUPTED, Survives, describe_scenario
 from oneleader.modelcheck.proof.scope import find_singleton_kinds
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size
 from oneleader.tools.compare.quorums import compute_quorum
@@ -16,8 +15,6 @@ from oneleader.tools.compare.result import PROVED, Assumptions, ProofStatus, Siz
 from oneleader.tools.compare.tolerance import Tolerance, compute_availability, evaluate_tolerance
 from oneleader.tools.compare.write_latency import writes_of
 
-ProgressCallback = Callable[[str], None]
-"""A callback that receives progress messages."""
 STATES_IF_PROVED = 50_000
 
 
@@ -34,7 +31,6 @@ def analyze_size(
     given: Assumptions,
     survives: Survives,
     options: Options,
-    notify: ProgressCallback,
     proof: ProofStatus,
 ) -> SizeResult:
     """Model check one size and compute its quorums, fault tolerance, availability and write latency.
@@ -45,12 +41,14 @@ def analyze_size(
     """
     sizes = sizes_of(protocol, nodes)
     model = build_model(protocol, row, sizes, options)
-    notify(f"size {nodes}: model checking")
     checked = check_size(protocol, row, sizes, _limit_if_proved(options, proof))
 
     def compute_tolerance() -> Tolerance:
         result = evaluate_tolerance(
-            protocol, sizes, survives, lambda case: notify(f"size {nodes}: {describe_scenario(protocol, case)}")
+            protocol,
+            sizes,
+            survives,
+            lambda case: options.run.report(f"size {nodes}: {describe_scenario(protocol, case)}"),
         )
         if any(case.reason == INTERRUPTED for case in result.unknown):
             raise KeyboardInterrupt
@@ -67,8 +65,10 @@ def analyze_size(
         proof.status,
         None if is_timed else options.limits.memory_bytes,
     )
-    tolerance = compute_cached(cache_key, compute_tolerance, lambda result: not (is_timed and result.unknown))
-    notify(f"size {nodes}: sampling {given.samples:,} writes")
+    tolerance = options.run.cache.compute(
+        cache_key, compute_tolerance, lambda result: not (is_timed and result.unknown)
+    )
+    options.run.report(f"size {nodes}: sampling {given.samples:,} writes")
     return SizeResult(
         nodes,
         model,

@@ -7,7 +7,8 @@ from dataclasses import replace
 from functools import lru_cache
 
 from oneleader.api.loading import parse
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.immutable import immutable

@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
-from contextlib import nullcontext
 from dataclasses import replace
 from typing import Literal, assert_never
 
-from oneleader.api.checking import CheckPlan, Listener, run_checks
+from oneleader.api.checking import CheckPlan, run_checks
 from oneleader.api.loading import parse
 from oneleader.api.results import ignore
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, limit_optimization
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.state_graph import TooManyStatesError
-from oneleader.modelcheck.search.checks import Options, build_model, describe_sizes
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError, prepare_engine
 from oneleader.modelcheck.search.minimal_faults import find_minimal_faults, summarize_causes
+from oneleader.modelcheck.search.models import build_model, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
@@ -34,6 +34,8 @@ from oneleader.tools.explorer.steps import Replayer, keys_of
 ProgressCallback = Callable[[str], None]
 """A callback that receives progress messages."""
 
+RUN = DEFAULT_RUN.limit_optimization(QUICKLY_COMPILED)
+"""The user is waiting, and most searches are small."""
 GOAL = "take_me_there"
 """The property name under which the user's goal expression is checked."""
 
@@ -54,11 +56,6 @@ class Task(Part, frozen=True):
 
 def run_task(task: Task, notify: ProgressCallback) -> WorkerMessage:
     """Run a task and return its result. Invalid input produces a `Rejection` result."""
-    with limit_optimization(QUICKLY_COMPILED):  # the user is waiting, and most searches are small
-        return _run_task(task, notify)
-
-
-def _run_task(task: Task, notify: ProgressCallback) -> WorkerMessage:
     try:
         chosen = build_setup(task.settings)
         match task.kind:
@@ -68,7 +65,9 @@ def _run_task(task: Task, notify: ProgressCallback) -> WorkerMessage:
                 return _find_goal(chosen, task, notify)
             case "causes":
                 return SearchResult(
-                    answer="causes", headline=_explain_causes(chosen, task.goal, notify), property=task.goal
+                    answer="causes",
+                    headline=_explain_causes(replace(chosen, options=chosen.options.with_run(RUN)), task.goal, notify),
+                    property=task.goal,
                 )
             case "map":
                 folds = [fold for fold in FOLDS if fold in task.goal.split()]
@@ -106,7 +105,7 @@ def convert_problem(where: str, one: Diagnostic) -> Problem:
 
 
 def _use_all_cores(options: Options) -> Options:
-    return replace(options, limits=Limits(threads=os.cpu_count() or 1))
+    return replace(options, limits=Limits(threads=RUN.jobs, run=RUN))
 
 
 def _make_progress_callback(notify: ProgressCallback) -> Callable[[Model, Progress], None]:
@@ -141,7 +140,7 @@ def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
 
 
 def _check(protocol: Protocol, check: Check, options: Options, notify: ProgressCallback) -> Verdict:
-    return run_checks(CheckPlan(protocol, (check,), options), Listener(lambda: nullcontext(notify))).verdicts[0]
+    return run_checks(CheckPlan(protocol, (check,), options), replace(RUN, report=notify)).verdicts[0]
 
 
 def _first_trace(verdict: Verdict) -> Trace | None:
@@ -184,7 +183,7 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
 
 def _search_for_goal(model: Model, options: Options, notify: ProgressCallback) -> tuple[Trace | None, str]:
     """Return the shortest run to the goal, or the reason why there is none. Failing steps do not stop the search."""
-    engine = prepare_engine(model, replace(options.choice, reduced_after=None))
+    engine = prepare_engine(model, replace(options.choice, reduced_after=None), run=RUN)
     limits = replace(options.limits, memory_bytes=get_default_memory_limit())
     seen = 0
     for stop in (True, False):

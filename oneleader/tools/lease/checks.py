@@ -8,9 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.liveness.results import BoundedResponseResult
-from oneleader.modelcheck.search.checks import Options, RemarkCallback
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
@@ -72,7 +73,11 @@ def load_spec(path: Path, appended: str = "") -> Protocol:
 
 
 def run_query(
-    protocol: Protocol, settings: Settings, query: Query, on_remark: RemarkCallback | None = None
+    protocol: Protocol,
+    settings: Settings,
+    query: Query,
+    on_remark: RemarkCallback | None = None,
+    run: RunContext = DEFAULT_RUN,
 ) -> CheckResult:
     """Check one property with the delay and drift of `settings`.
 
@@ -81,9 +86,9 @@ def run_query(
         UndecidedError: The search stopped early.
     """
     try:
-        options = _make_options(protocol, settings, query)
-        verdict = run_resumable_check(
-            protocol, check_from(query.bounds, protocol, "lease"), options, remarked=on_remark
+        options = _make_options(protocol, settings, query).with_run(run.quiet())
+        verdict = run_check(
+            protocol, check_from(query.bounds, protocol, "lease"), options, on_remark=on_remark or (lambda _: None)
         )
     except SpecError as error:
         reason = error.diagnostics[0].message

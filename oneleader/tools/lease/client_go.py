@@ -19,8 +19,9 @@ from itertools import count
 from math import ceil, floor
 from pathlib import Path
 
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, limit_optimization
-from oneleader.modelcheck.search.checks import RemarkCallback
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.native.build import QUICKLY_COMPILED
+from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.tools.lease import client_go_timing as timing
 from oneleader.tools.lease.analysis import Analysis, TimeBound
@@ -80,7 +81,9 @@ KUBERNETES = Elector(
 )
 
 
-def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = None) -> Analysis:
+def analyze_client_go(
+    settings: Settings, on_remark: RemarkCallback | None = None, run: RunContext = DEFAULT_RUN
+) -> Analysis:
     """Compute the worst-case times, and model-check the split-brain verdict.
 
     Raises:
@@ -91,8 +94,7 @@ def analyze_client_go(settings: Settings, on_remark: RemarkCallback | None = Non
     effective = replace(settings, duration=timing.truncate_lease(settings.duration))
     query = make_query(settings, _choose_tick(effective))
     spec = list_builtin_specs()["client_go_releases"] if settings.release_on_cancel else RENEWAL_SPEC
-    with limit_optimization(QUICKLY_COMPILED):
-        result = run_query(load_spec(spec), settings, query, on_remark)
+    result = run_query(load_spec(spec), settings, query, on_remark, run.limit_optimization(QUICKLY_COMPILED))
 
     failover = timing.compute_failover(settings)
     fatal_stall = timing.compute_fatal_stall(settings)

@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.search.checks import RemarkCallback
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.search.exploration import RemarkCallback
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.builtin import list_builtin_specs
@@ -53,6 +54,7 @@ class Case:
     settings: Settings
     protocol: Protocol
     on_remark: RemarkCallback | None = None
+    run: RunContext = DEFAULT_RUN
 
     @property
     def tick(self) -> int:
@@ -71,7 +73,7 @@ def analyze_ttl(
     elector: TtlElector,
     settings: Settings,
     exact_ttl: bool = False,
-    on_progress: Callable[[str], None] = lambda _: None,
+    run: RunContext = DEFAULT_RUN,
     on_remark: RemarkCallback | None = None,
     on_answer: Callable[[Analysis], None] = lambda _: None,
 ) -> Analysis:
@@ -85,8 +87,8 @@ def analyze_ttl(
     """
     elector.validate(settings)
     ttl = elector.clamp(settings.duration) if elector.clamps_ttl and not exact_ttl else settings.duration
-    case = Case(elector, replace(settings, duration=ttl), load_protocol(elector), on_remark)
-    on_progress("checking for split brain")
+    case = Case(elector, replace(settings, duration=ttl), load_protocol(elector), on_remark, run)
+    run.report("checking for split brain")
     safety = check_property(case, NO_SPLIT_BRAIN)
     analysis = Analysis(
         settings=settings,
@@ -103,23 +105,23 @@ def analyze_ttl(
     )
     on_answer(analysis)
     if safety.holds:
-        on_progress("finding the shortest unsafe pause")
+        run.report("finding the shortest unsafe pause")
         pause = _find_shortest_pause(case, NO_SPLIT_BRAIN, CLIENT)
         unsafe_pause = None if pause is None else pause * case.tick
         analysis = replace(analysis, unsafe_pause=unsafe_pause, answered=Question.MARGIN)
     else:
-        on_progress("measuring how long the split brain lasts")
+        run.report("measuring how long the split brain lasts")
         analysis = replace(analysis, overlap=_to_bound(check_property(case, OVERLAP_ENDS)), answered=Question.OVERLAP)
         on_answer(analysis)
-        on_progress("finding a safe TTL")
+        run.report("finding a safe TTL")
         safe_ttl = _find_safe_ttl(case)
         notes = tuple(_advise(elector, ttl, safe_ttl))
         analysis = replace(analysis, safe_duration=safe_ttl, split_brain_notes=notes, answered=Question.MARGIN)
     on_answer(analysis)
-    on_progress("measuring the failover time")
+    run.report("measuring the failover time")
     analysis = replace(analysis, failover=_to_bound(check_property(case, FAILS_OVER)), answered=Question.FAILOVER)
     on_answer(analysis)
-    on_progress("finding the longest tolerated server stall")
+    run.report("finding the longest tolerated server stall")
     return replace(analysis, tolerated_stall=_find_tolerated_stall(case), answered=Question.STALL)
 
 
@@ -153,7 +155,7 @@ def _search(case: Case, name: str, tick: int, paused: str | None = None, pause: 
         # Requests queue up while the server is stalled. Standbys are irrelevant until the leader has stepped down.
         bounds = elector.bounds.replace(f"2 {CLIENT}s", f"1 {CLIENT}").replace("channel <= 1", "channel <= 16")
         query = replace(query, bounds=bounds, is_reliable=True, has_free_timers=False)
-    return run_query(case.protocol, case.settings, query, case.on_remark)
+    return run_query(case.protocol, case.settings, query, case.on_remark, case.run)
 
 
 def _find_tolerated_stall(case: Case) -> int | None:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from oneleader import __version__
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
@@ -15,7 +16,8 @@ from oneleader.modelcheck.proof.certificate.write import CertificateOptions, sav
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.modelcheck.proof.networks import includes_own_network
-from oneleader.modelcheck.proof.prove import ProofOptions, prove, prove_from_stored
+from oneleader.modelcheck.proof.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.result import Proof
@@ -28,8 +30,6 @@ from oneleader.tools.report.archive import InvalidArchiveError, pack_directory, 
 from oneleader.tools.report.collect import CertificateArchive
 from oneleader.tools.report.model import StepDuration
 
-ProgressCallback = Callable[[str], None]
-
 OTHER_WORLD = "the certificate assumes a different network or different faults than the spec"
 """Such a certificate may be valid, but it does not support the report's claims."""
 
@@ -39,22 +39,17 @@ def name_certificate(protocol: Protocol) -> str:
     return f"{protocol.name}-certificate"
 
 
-def build_certificate(
-    protocol: Protocol, notify: ProgressCallback, refutations: bool = False
-) -> CertificateArchive | None:
+def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = False) -> CertificateArchive | None:
     """Run the prover and return the certificate, or None if nothing is proved.
 
     Raises:
         MissingSolverError: The solver is not available.
     """
-
-    def report_progress(line: str) -> None:
-        notify(f"proof: {line}")
-
+    proving = run.labelled("proof")
     options = ProofOptions()
     try:
-        proof = prove_from_stored(protocol, options, report_progress) or prove(protocol, options, report_progress)
-        proof = add_recovery(proof, options, report_progress)
+        proof = prove_from_stored(protocol, options, proving) or prove(protocol, options, proving)
+        proof = add_recovery(proof, options, proving)
     except UnprovableError:
         return None
     proof = replace(proof, guarantees=prove_guarantees(protocol))
@@ -62,8 +57,8 @@ def build_certificate(
         return None
     with tempfile.TemporaryDirectory() as temp_dir:
         folder = Path(temp_dir) / name_certificate(protocol)
-        notify("writing the certificate")
-        save_certificate(proof, folder, __version__, lambda _: None, CertificateOptions(refutations, times=False))
+        run.report("writing the certificate")
+        save_certificate(proof, folder, __version__, run.quiet(), CertificateOptions(refutations, times=False))
         return CertificateArchive(
             read_manifest(folder), proof.protocol, pack_directory(folder, folder.name), tuple(_list_solver_times(proof))
         )
@@ -91,9 +86,7 @@ class RecheckSummary:
     wrong: tuple[str, ...] = ()
 
 
-def recheck_archive(
-    content: bytes, protocol: Protocol, seconds: float, processes: int, notify: ProgressCallback
-) -> RecheckSummary:
+def recheck_archive(content: bytes, protocol: Protocol, seconds: float, run: RunContext) -> RecheckSummary:
     """Extract a certificate from its archive and recheck it against `protocol`.
 
     Raises:
@@ -103,12 +96,12 @@ def recheck_archive(
     """
 
     def report_progress(size: SizeCheckResult) -> None:
-        notify(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed")
+        run.report(f"{size.description}: {size.confirmed} of {size.obligations} obligations confirmed")
 
     with tempfile.TemporaryDirectory() as temp_dir:
         folder = unpack(content, Path(temp_dir))
         try:
-            result = recheck(folder, protocol, Cvc5Options(seconds, processes), report_progress)
+            result = recheck(folder, protocol, Cvc5Options(seconds, run), report_progress)
         except InvalidCertificateError as problem:
             raise InvalidArchiveError(str(problem).replace(f"{temp_dir}/", "")) from None
         if result.wrong:

@@ -6,11 +6,11 @@ one of them, or a property is false in it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.checkpoint.result_cache import map_cached
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.counterexample import Counterexample, DecodeError, find_induction_counterexample
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup
 from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
@@ -44,9 +44,7 @@ class ClauseJustification:
     remark: str = ""
 
 
-def justify_clauses(
-    group: ClaimGroup, whole: Protocol, notify: Callable[[str], None]
-) -> dict[str, ClauseJustification]:
+def justify_clauses(group: ClaimGroup, whole: Protocol, run: RunContext) -> dict[str, ClauseJustification]:
     """Explain each auxiliary clause at the smallest fixed size that is proved.
 
     The result is empty if links are queues or bags, because decoding a state from the solver's model then takes hours.
@@ -56,7 +54,7 @@ def justify_clauses(
     clauses = [name for name in group.told.invariant if name in invariants]
     if size is None or not clauses or not group.assumptions.network.is_growing_set:
         return {}
-    notify(f"finding out why each of {len(clauses)} clauses is needed")
+    run.report(f"finding out why each of {len(clauses)} clauses is needed")
     setting = group.setting(whole, size.size)
     try:
         invariant = build_invariant(setting, group.told.invariant)
@@ -72,9 +70,9 @@ def justify_clauses(
 
     cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
     if len(clauses) >= MIN_CLAUSES_TO_FORK:
-        justifications = map_forked(explain, clauses, cache_key, _has_counterexample)
+        justifications = map_forked(explain, clauses, run, cache_key, _has_counterexample)
     else:
-        justifications = list(map_cached(cache_key, clauses, partial(map, explain), _has_counterexample))
+        justifications = list(run.cache.map(cache_key, clauses, partial(map, explain), _has_counterexample))
     return dict(zip(clauses, justifications, strict=True))
 
 

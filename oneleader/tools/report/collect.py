@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
-from oneleader.modelcheck.base.outcome import Limits, Progress
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.chart import render_chart
-from oneleader.modelcheck.search.checks import Options, describe_sizes
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Exploration, Verdict
-from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol
@@ -28,8 +28,6 @@ from oneleader.tools.report.proofs import list_proved_properties
 
 MEMORY_LIMIT_BYTES = 2**28
 """The memory limit in bytes for the search of one size. Unlike a time limit, it does not depend on machine load."""
-
-ProgressCallback = Callable[[str], None]
 
 
 @immutable
@@ -45,7 +43,7 @@ class CertificateArchive:
     measured: tuple[StepDuration, ...] = ()
 
 
-Certify = Callable[[Protocol, ProgressCallback], CertificateArchive | None]
+Certify = Callable[[Protocol, RunContext], CertificateArchive | None]
 """A function that returns the certificate of a spec, or None if nothing is proved."""
 
 
@@ -65,8 +63,7 @@ def collect_inputs(
     all_checks: bool,
     certify: Certify,
     extras: Callable[[], Extras],
-    threads: int,
-    notify: ProgressCallback,
+    run: RunContext,
 ) -> ReportInputs:
     """Run the checks, obtain the certificate and compute the optional sections.
 
@@ -78,16 +75,16 @@ def collect_inputs(
     """
     measured: list[StepDuration] = []
     first, others = protocol.checks[:1], protocol.checks[1:]
-    verdicts = list(_run_checks(protocol, first, threads, notify, measured))
-    certified = None if _has_safety_violation(verdicts) else certify(protocol, notify)
+    verdicts = list(_run_checks(protocol, first, run, measured))
+    certified = None if _has_safety_violation(verdicts) else certify(protocol, run)
     is_proved = certified is not None and any(group.told.proved for group in certified.claimed.groups)
     if all_checks or (not is_proved and not _has_safety_violation(verdicts)):
         # Without a proof, the checks are the only evidence, so all of them run.
-        verdicts += _run_checks(protocol, others, threads, notify, measured)
+        verdicts += _run_checks(protocol, others, run, measured)
     needed = {}
     if certified is not None:
         groups = (group for group in certified.claimed.groups if group.told.proved)
-        needed = {group.under: justify_clauses(group, certified.whole, notify) for group in groups}
+        needed = {group.under: justify_clauses(group, certified.whole, run) for group in groups}
     sections = extras()
     evidence = Evidence(
         protocol=protocol,
@@ -109,23 +106,13 @@ def collect_inputs(
 def _run_checks(
     protocol: Protocol,
     checks: tuple[Check, ...],
-    threads: int,
-    on_progress: ProgressCallback,
+    run: RunContext,
     measured: list[StepDuration],
 ) -> Iterator[Verdict]:
-    def watch(model: Model, progress: Progress) -> None:
-        on_progress(f"checking {describe_sizes(model)}: {progress.states:,} states")
-
     for check in checks:
-        on_progress(f"check {check.name}")
-        verdict = run_resumable_check(
-            add_leader_witness(protocol),
-            check,
-            Options(Limits(threads, MEMORY_LIMIT_BYTES), recovery_prover=ScheduleProver()),
-            watch,
-        )
-        if any(exploration.is_interrupted for exploration in verdict.explorations):
-            raise KeyboardInterrupt  # an interrupted search returns a partial result, which must not be reported
+        limits = Limits(run.jobs, MEMORY_LIMIT_BYTES, run=run.labelled(f"check {check.name}"))
+        verdict = run_check(add_leader_witness(protocol), check, Options(limits, recovery_prover=ScheduleProver()))
+        verdict.raise_if_interrupted()
         measured += (_measure_exploration(check, exploration) for exploration in verdict.explorations)
         yield verdict
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple, assert_never
 
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.mutations.classify import (
     COVERAGE,
     EquivalentMutant,
@@ -17,8 +19,7 @@ from oneleader.modelcheck.mutations.classify import (
 )
 from oneleader.modelcheck.mutations.survey import OriginalViolatedError, Survey, SurveyRun
 from oneleader.modelcheck.render.layout import count
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.resume import run_resumable_check
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.semantics.properties import LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
@@ -45,7 +46,7 @@ class MutationResults:
         return self.survey.seconds
 
 
-def run_mutation_testing(protocol: Protocol, jobs: int, notify: Callable[[str], None]) -> MutationResults | None:
+def run_mutation_testing(protocol: Protocol, run: RunContext) -> MutationResults | None:
     """Run mutation testing with the spec's first check. Return None if the unmutated spec is violated.
 
     Raises:
@@ -55,20 +56,20 @@ def run_mutation_testing(protocol: Protocol, jobs: int, notify: Callable[[str], 
     """
 
     def report_progress(_: MutantResult, count: int, total: int) -> None:
-        notify(f"mutation testing: {count} of {total} mutants")
+        run.report(f"mutation testing: {count} of {total} mutants")
 
-    options = Options(Limits(memory_bytes=MEMORY_LIMIT_BYTES))
+    options = Options(Limits(memory_bytes=MEMORY_LIMIT_BYTES, run=run.quiet()))
     try:
-        survey = SurveyRun(protocol, protocol.checks[:1], options, jobs, told=report_progress).test_mutants()
+        survey = SurveyRun(protocol, protocol.checks[:1], options, run.jobs, told=report_progress).test_mutants()
     except OriginalViolatedError:
         return None
     if survey.interrupted:
         raise KeyboardInterrupt
-    notify("mutation testing: finding example runs")
-    return MutationResults(survey, dict(_select_traces(protocol, survey)))
+    run.report("mutation testing: finding example runs")
+    return MutationResults(survey, dict(_select_traces(protocol, survey, options)))
 
 
-def _select_traces(protocol: Protocol, survey: Survey) -> Iterator[tuple[int, Trace]]:
+def _select_traces(protocol: Protocol, survey: Survey, options: Options) -> Iterator[tuple[int, Trace]]:
     """Yield example traces with the indices of their mutants.
 
     First come a few traces with two leaders, then the shortest counterexample of each other property that kills a
@@ -82,7 +83,7 @@ def _select_traces(protocol: Protocol, survey: Survey) -> Iterator[tuple[int, Tr
     shown: set[int] = set()
     elections = [number for _, number, by in killed if by in (ONE_LEADER_PER_TOKEN, LEADER_HOLDS_QUORUM)]
     for number in elections[:TRIED]:
-        trace = _find_counterexample(protocol, survey.judged[number], ONE_LEADER_PER_TOKEN)
+        trace = _find_counterexample(protocol, survey.judged[number], ONE_LEADER_PER_TOKEN, options)
         if trace is not None and len(shown) < TWO_LEADERS:
             shown.add(number)
             yield number, trace
@@ -90,7 +91,7 @@ def _select_traces(protocol: Protocol, survey: Survey) -> Iterator[tuple[int, Tr
     for _, number, by in killed:
         if by not in covered and number not in shown:
             covered.add(by)
-            if (trace := _find_counterexample(protocol, survey.judged[number], by)) is not None:
+            if (trace := _find_counterexample(protocol, survey.judged[number], by, options)) is not None:
                 yield number, trace
     survivors = (
         (number, mutant.fate) for number, mutant in enumerate(survey.judged) if isinstance(mutant.fate, SurvivingMutant)
@@ -99,12 +100,11 @@ def _select_traces(protocol: Protocol, survey: Survey) -> Iterator[tuple[int, Tr
     yield from islice(traces, MAX_SURVIVOR_TRACES)
 
 
-def _find_counterexample(protocol: Protocol, result: MutantResult, name: str) -> Trace | None:
+def _find_counterexample(protocol: Protocol, result: MutantResult, name: str, options: Options) -> Trace | None:
     """Return a shortest trace of the mutant that violates the property `name` in the spec's first check, if any."""
-    options = Options(Limits(memory_bytes=MEMORY_LIMIT_BYTES), only=frozenset({name}))
-    verdict = run_resumable_check(result.mutation.protocol, protocol.checks[0], options)
-    if any(exploration.is_interrupted for exploration in verdict.explorations):
-        raise KeyboardInterrupt
+    options = replace(options, only=frozenset({name}))
+    verdict = run_check(result.mutation.protocol, protocol.checks[0], options)
+    verdict.raise_if_interrupted()
     return next((exploration.trace for exploration in verdict.explorations if exploration.trace is not None), None)
 
 

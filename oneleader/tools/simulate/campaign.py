@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
 from oneleader.modelcheck.trace_validation.mismatch import explain_rejection
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError
@@ -39,28 +40,27 @@ def run_campaign(
     files: Mapping[str, str],
     world: World,
     seeds: range,
-    jobs: int,
-    notify: Callable[[str], None],
+    context: RunContext,
     on: str | None = None,
 ) -> CampaignResult:
     """Simulate the generated package `files` once per seed, stopping at the first failure.
 
-    The runs use `jobs` cores, or the compute cluster `on`. `notify` receives progress messages.
+    The runs use the cores of `context`, or the compute cluster `on`.
 
     Raises:
         ClusterError: The compute cluster is unavailable.
     """
     start_time = time.monotonic()
     counted: list[RunStatistics] = []
-    for stats in run_seeds(protocol, files, world, seeds, jobs, on):
+    for stats in run_seeds(protocol, files, world, seeds, context.jobs, on, context.cache):
         counted.append(stats)
-        notify(f"{len(counted)} of {len(seeds)} runs")
+        context.report(f"{len(counted)} of {len(seeds)} runs")
         if stats.failed:
             break
     elapsed = time.monotonic() - start_time
     failure = None
     if counted[-1].failed:
-        notify(f"seed {counted[-1].seed} failed; shrinking the run")
+        context.report(f"seed {counted[-1].seed} failed; shrinking the run")
         with load_processes(protocol, files) as processes, open_upgrade_setup(world, protocol) as changing:
             failure = _describe_failure(*shrink_failing_run(protocol, processes, world, counted[-1].seed, changing))
     return CampaignResult(world, tuple(counted), elapsed, failure)

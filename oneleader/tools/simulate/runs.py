@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.ray_executor import open_cluster_pool
-from oneleader.modelcheck.checkpoint.result_cache import map_cached
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
 from oneleader.modelcheck.trace_validation.mixed_versions import Side, build_sides, map_switch_actions
 from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, watch_of
@@ -248,7 +248,13 @@ def open_upgrade_setup(world: World, new: Protocol) -> Iterator[UpgradeSetup | N
 
 
 def run_seeds(
-    protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, jobs: int, on: str | None = None
+    protocol: Protocol,
+    files: Mapping[str, str],
+    world: World,
+    seeds: range,
+    jobs: int,
+    on: str | None = None,
+    cache: ResultCache = NO_CACHE,
 ) -> Iterator[RunStatistics]:
     """Yield the statistics of one run per seed, in order, using `jobs` cores or the compute cluster `on`.
 
@@ -256,7 +262,7 @@ def run_seeds(
         ClusterError: The compute cluster is unavailable.
     """
     cache_key = "a simulated run", protocol.source.text, files, world
-    return map_cached(cache_key, seeds, lambda remaining: _run_seeds(protocol, files, world, remaining, jobs, on))
+    return cache.map(cache_key, seeds, lambda remaining: _run_seeds(protocol, files, world, remaining, jobs, on))
 
 
 def _run_seeds(

@@ -10,7 +10,7 @@ from typing import Any, Protocol, TypeVar
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.base.executor import process_pool
 from oneleader.modelcheck.base.ray_executor import open_cluster_pool
-from oneleader.modelcheck.checkpoint.result_cache import digest_key, map_cached
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
 from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -38,7 +38,9 @@ def load_processes(spec: Spec, files: Mapping[str, str]) -> Iterator[Processes]:
 
 
 @contextmanager
-def start_workers(spec: Spec, files: Mapping[str, str], jobs: int, on: str | None = None) -> Iterator[Workers]:
+def start_workers(
+    spec: Spec, files: Mapping[str, str], jobs: int, on: str | None = None, cache: ResultCache = NO_CACHE
+) -> Iterator[Workers]:
     """Start `jobs` workers for a generated package, locally or on the compute cluster `on`.
 
     A single local job runs in this process.
@@ -46,9 +48,9 @@ def start_workers(spec: Spec, files: Mapping[str, str], jobs: int, on: str | Non
     Raises:
         ClusterError: The compute cluster is unavailable.
     """
-    cache_key = digest_key(("a trial", spec.source.text, files))
+    cache_key = cache.digest(("a trial", spec.source.text, files))
     with _start_workers(spec, files, jobs, on) as work:
-        yield lambda tasks: map_cached(cache_key, tasks, work)
+        yield lambda tasks: cache.map(cache_key, tasks, work)
 
 
 @contextmanager

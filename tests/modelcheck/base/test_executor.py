@@ -14,6 +14,7 @@ import pytest
 
 from oneleader.modelcheck.base import executor
 from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.parallel import map_forked
 from tests.paths import ROOT
 
@@ -118,7 +119,7 @@ def test_two_threads_map_different_functions():
             return super().__iter__()
 
     def multiply(factor):
-        results[factor] = map_forked(lambda number: factor * number, Items([1, 2]))
+        results[factor] = map_forked(lambda number: factor * number, Items([1, 2]), DEFAULT_RUN)
 
     threads = [Thread(target=multiply, args=(factor,)) for factor in (10, 100)]
     for thread in threads:

@@ -6,15 +6,13 @@ from io import FileIO
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.checkpoint import result_cache
 from oneleader.modelcheck.checkpoint.result_cache import (
+    NO_CACHE,
     CacheEntry,
     CacheInUseError,
     ResultCache,
-    checkpoint_periodically,
-    compute_cached,
-    is_keeping,
-    map_cached,
     open_result_cache,
 )
 from oneleader.modelcheck.proof.parallel import map_forked
@@ -35,8 +33,8 @@ def done_anew(file, numbers, secret=SECRET, about="squares"):
         asked.extend(some)
         return [one * one for one in some]
 
-    with open_result_cache(file, secret):
-        assert list(map_cached(about, numbers, squares, bool)) == [one * one for one in numbers]
+    with open_result_cache(file, secret) as cache:
+        assert list(cache.map(about, numbers, squares, bool)) == [one * one for one in numbers]
     return asked
 
 
@@ -66,10 +64,10 @@ def test_forked_process_cannot_use_open_cache(file):
     def tried(_):
         with pytest.raises(CacheInUseError), open_result_cache(file, SECRET):
             pass
-        return is_keeping()
+        return cache.is_active
 
-    with open_result_cache(file, SECRET):
-        assert map_forked(tried, [0]) == [False]
+    with open_result_cache(file, SECRET) as cache:
+        assert map_forked(tried, [0], DEFAULT_RUN) == [False]
 
 
 def test_full_disk_is_recorded_without_raising(file):
@@ -78,24 +76,24 @@ def test_full_disk_is_recorded_without_raising(file):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     with Full(file, "a+") as full:
-        those = ResultCache(full, SECRET)
-        those.add("key", b"1")
-    assert (those.added, those.problem) == (0, os.strerror(errno.ENOSPC))
+        cache = ResultCache(full, SECRET)
+        cache.add("key", b"1")
+    assert (cache.added_count, cache.write_error) == (0, os.strerror(errno.ENOSPC))
 
 
 def test_compute_cached_accepts_any_value_without_a_cache():
-    assert compute_cached(print, lambda: print) is print
+    assert NO_CACHE.compute(print, lambda: print) is print
 
 
 @pytest.mark.parametrize(("seconds", "meanwhile"), [(1e9, 0), (-1.0, 3)])
 def test_long_work_is_checkpointed_periodically_and_on_exit(file, monkeypatch, seconds, meanwhile):
     monkeypatch.setattr(result_cache, "CHECKPOINT_INTERVAL_SECONDS", seconds)
     with (
-        open_result_cache(file, SECRET) as those,
-        checkpoint_periodically(CacheEntry("counting"), iter(range(9)).__next__) as reached,
+        open_result_cache(file, SECRET) as cache,
+        CacheEntry(cache, "counting").save_periodically(iter(range(9)).__next__) as reached,
     ):
         for _ in range(3):
             reached()
-        assert those.added == meanwhile
-    with open_result_cache(file, SECRET):
-        assert CacheEntry("counting").found == (2,)
+        assert cache.added_count == meanwhile
+    with open_result_cache(file, SECRET) as cache:
+        assert CacheEntry(cache, "counting").found == (2,)

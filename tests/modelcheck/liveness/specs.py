@@ -9,7 +9,8 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.liveness.results import LeadsToResult, RecoversResult
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_fairness, parse_faults, parse_network
 from oneleader.spec.protocol import Property

@@ -16,7 +16,8 @@ from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import check
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.overrides import check_from
 from tests.compiler import needs_compiler
 

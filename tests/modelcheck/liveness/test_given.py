@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.liveness.stays_model import build_stays_model, iter_protected_quorums
-from oneleader.modelcheck.search.checks import Options, build_models, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol

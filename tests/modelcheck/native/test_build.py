@@ -24,8 +24,9 @@ from oneleader.modelcheck.native.build import build as build_library
 from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.emit_context import Goals
 from oneleader.modelcheck.native.shard import add_sharding
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import Choice, prepare_engine
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.typecheck import load

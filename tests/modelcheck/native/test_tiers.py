@@ -11,6 +11,7 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.liveness import packed_graph
 from oneleader.modelcheck.liveness.arrays import copy_edges
 from oneleader.modelcheck.liveness.phases import Phase
@@ -34,6 +35,9 @@ def _own_cache(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("ONELEADER_CACHE", str(tmp_path_factory.mktemp("cache")))
         yield
+
+
+UNOPTIMISED_RUN = DEFAULT_RUN.limit_optimization(UNOPTIMISED)
 
 
 def unique(emitted, name):
@@ -87,8 +91,11 @@ def test_tiers_respect_the_level_limit():
         QUICKLY_COMPILED,
         OPTIMISED,
     ]
-    with build.limit_optimization(QUICKLY_COMPILED):
-        assert [tier.target.level for tier in plan_tiers(program)] == [UNOPTIMISED, PRECOMPILED_LEVEL, QUICKLY_COMPILED]
+    assert [tier.target.level for tier in plan_tiers(program, QUICKLY_COMPILED)] == [
+        UNOPTIMISED,
+        PRECOMPILED_LEVEL,
+        QUICKLY_COMPILED,
+    ]
 
 
 def test_specialized_engine_is_compiled_with_the_model():
@@ -98,17 +105,19 @@ def test_specialized_engine_is_compiled_with_the_model():
 
 @pytest.mark.slow
 def test_best_cached_tier_is_loaded():
-    levels = plan_tiers(unique(emit(oracle(2, 1), Reductions()), "cached").program)
+    program = unique(emit(oracle(2, 1), Reductions()), "cached").program
+    levels = plan_tiers(program)
     optimized = build.build_target(levels[2].target)
-    library, _ = load_tiered(levels)
+    library, _ = load_tiered(program, DEFAULT_RUN)
     assert library._name == str(optimized)
     assert build.find_built(levels[0].target) is None
 
 
 @pytest.mark.slow
 def test_long_search_skips_the_unoptimized_tier():
-    levels = plan_tiers(unique(emit(oracle(2, 1), Reductions()), "long").program)
-    load_tiered(levels, expect_long_search=True)
+    program = unique(emit(oracle(2, 1), Reductions()), "long").program
+    levels = plan_tiers(program)
+    load_tiered(program, DEFAULT_RUN, expect_long_search=True)
     assert [build.find_built(tier.target) is not None for tier in levels] == [False, False, True, False]
 
 
@@ -116,7 +125,7 @@ def test_long_search_skips_the_unoptimized_tier():
 def test_every_tier_gives_the_same_outcome():
     emitted = unique(emit(oracle(3, 3), SYMMETRY), "outcome")
     expected = search(compile_model(emitted, UNOPTIMISED))
-    explorer = compile_tiered(emitted, UNOPTIMISED)
+    explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
     assert search(explorer) == expected
     for tier in plan_tiers(emitted.program)[2:]:
         switch_to(explorer.core, tier.target)
@@ -126,7 +135,7 @@ def test_every_tier_gives_the_same_outcome():
 @pytest.mark.slow
 def test_switch_during_a_search_keeps_the_counts():
     emitted = unique(emit(oracle(3, 3), Reductions()), "switch")
-    explorer = compile_tiered(emitted, UNOPTIMISED)
+    explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
     with NativeSearch(explorer, Limits(threads=2)) as running:
         outcome = running.run(make_build_rotator(explorer), every=0.001)
     assert (outcome.status, outcome.states, outcome.steps) == (Status.EXHAUSTED, 194_179, 639_858)
@@ -140,7 +149,7 @@ def test_partial_order_reduction_uses_the_standard_engine():
 @pytest.mark.slow
 def test_switch_during_a_reduced_search_keeps_the_outcome():
     emitted = unique(emit(oracle(3, 4), Reductions(partial_order=True)), "reduced")
-    explorer = compile_tiered(emitted, UNOPTIMISED)
+    explorer = compile_tiered(emitted, UNOPTIMISED_RUN)
     with NativeSearch(explorer, Limits(threads=2)) as running:
         outcome = running.run(make_build_rotator(explorer), every=0.001)
     assert outcome.status is Status.EXHAUSTED
@@ -151,8 +160,7 @@ def test_switch_during_a_reduced_search_keeps_the_outcome():
 def test_switch_during_a_liveness_search_keeps_the_graph():
     emitted = with_goals(oracle(3, 1))
     goals = Goals((emitted.layout.model.protocol.properties[0].expression,) * 2)
-    with build.limit_optimization(UNOPTIMISED):
-        model = packed_graph.compile_with_goals(emitted.layout.model, goals, emitted.reductions)
+    model = packed_graph.compile_with_goals(emitted.layout.model, goals, emitted.reductions, run=UNOPTIMISED_RUN)
 
     def edges(halfway):
         with (
@@ -213,7 +221,7 @@ def test_end_of_search_stops_the_optimizing_compiler(tmp_path, monkeypatch):
 
 
 def test_initializing_a_library_again_does_not_disturb_its_search():
-    explorer = compile_tiered(emit(oracle(3, 3), Reductions(partial_order=True)), UNOPTIMISED)
+    explorer = compile_tiered(emit(oracle(3, 3), Reductions(partial_order=True)), UNOPTIMISED_RUN)
 
     def initialize(_):
         for _ in range(10_000):

@@ -153,7 +153,7 @@ def refutations_of(name: str) -> dict[str, list[Step]]:
 def search_invariants(chosen: list[str]) -> Iterator[tuple[str, str]]:
     """Search for the invariant of each corrected spec."""
     for name in chosen:
-        proof = prove(check(Source(f"{name}.elect", mended_text(name)))[0], ProofOptions(), lambda _: None)
+        proof = prove(check(Source(f"{name}.elect", mended_text(name)))[0], ProofOptions())
         print(f"{name}: {'proved' if proof.proved else proof.unproved}", file=sys.stderr, flush=True)
         yield name, "".join(one.text for one in proof.found)
 

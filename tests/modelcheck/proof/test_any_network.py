@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
@@ -60,7 +61,7 @@ def read(text: str) -> Protocol:
 
 
 def proved(text: str) -> Proof:
-    return prove(read(text), ProofOptions((3, None), seconds=5), lambda _: None)
+    return prove(read(text), ProofOptions((3, None), seconds=5))
 
 
 def test_message_property_makes_proof_network_specific() -> None:
@@ -89,6 +90,6 @@ def test_broken_election_is_unproved_and_keeps_its_own_network() -> None:
 def test_unsupported_quorums_are_rejected_before_search(size: str) -> None:
     text = ELECTION.replace("\naction stand", f"\ndefine quorum(s: set of node): {size}\n\naction stand")
     told: list[str] = []
-    proof = prove(read(text), ProofOptions((4, None), seconds=0.2), told.append)
+    proof = prove(read(text), ProofOptions((4, None), seconds=0.2), RunContext(report=told.append))
     assert not proof.proved
     assert not any("searching for" in line for line in told)

@@ -38,9 +38,7 @@ invariant computed: leads implies ballot == size(node) + rank() or ballot == 2 *
 
 
 def proof_of(text: str, *sizes: int | None) -> Proof:
-    return prove(
-        check(Source("ballots.elect", text))[0], ProofOptions(sizes, search=False, seconds=60.0), lambda _: None
-    )
+    return prove(check(Source("ballots.elect", text))[0], ProofOptions(sizes, search=False, seconds=60.0))
 
 
 def refuted(text: str, goal: str, size: int | None = None) -> bool:

@@ -87,14 +87,14 @@ def test_no_subset_of_clauses_proves_broken_spec(name: str, size: int | None) ->
 def test_broken_spec_is_not_proved_with_helper_invariant(name: str) -> None:
     """The same of the whole verdict, which says which steps are wrong, or which quorums."""
     size = 4 if (name, 3) in NOT_THERE else 3
-    (only,) = prove(helped(name), ProofOptions((size,), search=False, seconds=2.0), lambda _: None).sizes
+    (only,) = prove(helped(name), ProofOptions((size,), search=False, seconds=2.0)).sizes
     assert not only.proved
     assert "sat" in [one.answer for one in only.answers] or "do not intersect" in only.refused
 
 
 @pytest.mark.parametrize(("name", "size"), REFUSED, ids=map(tag, REFUSED))
 def test_unsupported_construct_is_named_in_rejection(name: str, size: int | None) -> None:
-    (only,) = prove(helped(name), ProofOptions((size,), search=False), lambda _: None).sizes
+    (only,) = prove(helped(name), ProofOptions((size,), search=False)).sizes
     assert not only.proved
     assert only.refused.startswith(f"not covered: {REFUSED[name, size]}")
 

@@ -41,7 +41,7 @@ NETWORKS = ["loss, duplication, reordering", "reliable"]
 @pytest.mark.parametrize("network", NETWORKS)
 def test_message_payload_invariant_is_proved(network: str) -> None:
     protocol = check(Source("told.elect", TOLD.replace("NETWORK", network)))[0]
-    assert prove(protocol, ProofOptions((2, None), search=False, seconds=60.0), lambda _: None).proved
+    assert prove(protocol, ProofOptions((2, None), search=False, seconds=60.0)).proved
 
 
 BROKEN = {

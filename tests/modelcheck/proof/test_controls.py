@@ -15,7 +15,7 @@ RAFT = Path(__file__).with_name("raft_with_invariant.elect").read_text()
 
 @cache
 def proof_of(text: str, *sizes: int | None) -> Proof:
-    return prove(check(Source("changed.elect", text))[0], ProofOptions(sizes, search=False), lambda _: None)
+    return prove(check(Source("changed.elect", text))[0], ProofOptions(sizes, search=False))
 
 
 def replaced(old: str, new: str) -> str:
@@ -154,10 +154,7 @@ action go if not done: finish(level)
 @pytest.mark.parametrize("parameter", ["int 0..2", "nat"])
 def test_negative_procedure_argument_is_not_proved(parameter: str) -> None:
     protocol = check(Source("below.elect", BELOW.replace("PARAMETER", parameter)))[0]
-    assert not any(
-        size.proved
-        for size in prove(protocol, ProofOptions((2, None), search=False, seconds=1.0), lambda _: None).sizes
-    )
+    assert not any(size.proved for size in prove(protocol, ProofOptions((2, None), search=False, seconds=1.0)).sizes)
 
 
 @pytest.mark.slow

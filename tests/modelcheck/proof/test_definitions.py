@@ -26,5 +26,5 @@ check a: 1 node, steps <= 3
 def test_definition_parameter_range_is_not_assumed(size: int | None) -> None:
     """Its parameter's range is no promise: nothing fails where it is passed."""
     protocol = check(Source("p.elect", TEXT))[0]
-    (found,) = prove(protocol, ProofOptions((size,), search=False, seconds=1.0), lambda _: None).sizes
+    (found,) = prove(protocol, ProofOptions((size,), search=False, seconds=1.0)).sizes
     assert not found.proved

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -18,7 +19,7 @@ CLAUSES = (HERE / "flexible_paxos.invariant").read_text(encoding="utf-8")
 @cache
 def proof_of(spec: str, clauses: str, *sizes: int | None) -> Proof:
     protocol = append_user_clauses(check(Source("paxos.elect", spec))[0], Source("by_hand", clauses))
-    return prove(protocol, ProofOptions(sizes, search=False, seconds=60.0), lambda _: None)
+    return prove(protocol, ProofOptions(sizes, search=False, seconds=60.0))
 
 
 @pytest.mark.slow

@@ -4,9 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.bmc.search import Limits, search
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -26,7 +27,7 @@ invariant ever: forall n led with t: n.rank == 2 and t == 1
 
 
 def proof_of(text: str, *sizes: int | None) -> Proof:
-    return prove(check(Source("p.elect", text))[0], ProofOptions(sizes, search=False, seconds=1.0), lambda _: None)
+    return prove(check(Source("p.elect", text))[0], ProofOptions(sizes, search=False, seconds=1.0))
 
 
 def test_proof_uses_distinctness_of_given_constants() -> None:
@@ -75,11 +76,9 @@ def test_bmc_rejects_given_constants() -> None:
 @pytest.mark.slow
 def test_ring_with_arbitrary_ids_is_proved_for_any_size() -> None:
     text = (Path("bench/elections") / "ring_ids.elect").read_text(encoding="utf-8")
-    assert prove(check(Source("ring.elect", text))[0], ProofOptions((3, None)), lambda _: None).proved
+    assert prove(check(Source("ring.elect", text))[0], ProofOptions((3, None))).proved
     wrong = text.replace("elif i > id:", "else:")
-    assert not prove(
-        check(Source("ring.elect", wrong))[0], ProofOptions((3,), search_seconds=20.0), lambda _: None
-    ).proved
+    assert not prove(check(Source("ring.elect", wrong))[0], ProofOptions((3,), search_seconds=20.0)).proved
 
 
 PRIORITIES = """protocol priorities
@@ -100,7 +99,7 @@ check small: 3 nodes
 @pytest.mark.slow
 @pytest.mark.parametrize(("text", "is_proved"), [(PRIORITIES, True), (PRIORITIES.replace("distinct ", ""), False)])
 def test_invariant_over_given_constants_is_inferred(text: str, is_proved: bool) -> None:
-    proof = prove(check(Source("p.elect", text))[0], ProofOptions((3, 4)), lambda _: None)
+    proof = prove(check(Source("p.elect", text))[0], ProofOptions((3, 4)))
     assert proof.proved == is_proved
 
 
@@ -109,4 +108,4 @@ def test_fact_true_of_one_assignment_is_not_proved() -> None:
     """That a later node has a higher priority holds where the first of all ways to begin is looked at alone."""
     text = PRIORITIES.replace("process node:", "process node ordered:").replace("if p <= priority", "if who < self")
     text += "safety the_first: forall a, b in node: a.leads and a != b implies a.priority > b.priority\n"
-    assert not prove(check(Source("p.elect", text))[0], ProofOptions((3,), search_seconds=10.0), lambda _: None).proved
+    assert not prove(check(Source("p.elect", text))[0], ProofOptions((3,), search_seconds=10.0)).proved

@@ -2,15 +2,18 @@
 
 import os
 import signal
+from contextlib import suppress
 from pathlib import Path
 from threading import Timer
 
 import pytest
+import z3
 
 from oneleader.cli import prove
 from oneleader.cli.options.proving import ProveOptions
-from oneleader.modelcheck.proof.solvers import open_z3_pool, z3_answers
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.proof.solvers import check_interruptibly, open_z3_pool, z3_answers
+from oneleader.modelcheck.search import exploration
 
 HOLES = 30
 PIGEONS = [f"pigeon{number}" for number in range(HOLES + 1)]
@@ -21,19 +24,34 @@ ENDLESS += f"(assert (distinct {' '.join(PIGEONS)}))(check-sat)"
 @pytest.mark.slow
 def test_ctrl_c_interrupts_z3_query() -> None:
     def ask() -> None:
-        with open_z3_pool(1) as pool:
+        with open_z3_pool() as pool:
             Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
-            pool.submit(z3_answers, ENDLESS, 60).result()
+            pool.call(z3_answers, ENDLESS, 60)
 
     with pytest.raises(KeyboardInterrupt):
         ask()
 
 
 def test_ctrl_c_during_model_checking_aborts_prove(monkeypatch: pytest.MonkeyPatch) -> None:
-    def pressed(*_: object) -> None:
+    def pressed(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(checks, "prepare_engine", pressed)
-    monkeypatch.setattr("oneleader.api.proving.require_solvers", lambda: pytest.fail("it goes on"))
+    monkeypatch.setattr(exploration, "prepare_engine", pressed)
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove.require_solvers", lambda: pytest.fail("it goes on"))
     with pytest.raises(KeyboardInterrupt):
         prove.run(ProveOptions(Path("raft"), quiet=True))
+
+
+def test_deadline_interrupts_a_z3_solver() -> None:
+    solver = z3.Solver(ctx=z3.Context())
+    solver.from_string(ENDLESS)
+    with pytest.raises(OutOfTimeError):
+        check_interruptibly(solver, DEFAULT_RUN.within(0.1))
+
+
+def test_deadline_of_one_run_leaves_the_queries_of_another_alone() -> None:
+    with pytest.raises(OutOfTimeError), open_z3_pool() as other:  # noqa: PT012
+        endless = other.executor.submit(z3_answers, ENDLESS, 10_000)
+        with suppress(OutOfTimeError), open_z3_pool(DEFAULT_RUN.within(0.1)) as limited:
+            limited.call(z3_answers, ENDLESS, 10_000)
+        DEFAULT_RUN.within(0.1).wait(endless)

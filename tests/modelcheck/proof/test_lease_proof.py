@@ -24,7 +24,7 @@ WITHOUT_PAUSE = frozenset({FaultKind.PAUSE})
 def proved(text: str, *sizes: int | None) -> tuple[Proof, Proof]:
     """What is stated under all faults, and what is stated without pauses."""
     protocol, _ = check(Source("lease.elect", text))
-    first = prove(protocol, ProofOptions(sizes, search=False, seconds=20.0), lambda _: None)
+    first = prove(protocol, ProofOptions(sizes, search=False, seconds=20.0))
     (beside,) = first.beside
     assert beside.without == WITHOUT_PAUSE
     return first, beside

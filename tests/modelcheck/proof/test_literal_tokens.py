@@ -12,7 +12,7 @@ from tests.modelcheck.proof.literal_tokens_support import ELECTION, INVARIANT
 def proof_of(text: str, clauses: dict[str, str], *sizes: int | None) -> Proof:
     said = "".join(f"invariant {name}: {clause}\n" for name, clause in clauses.items())
     protocol = check(Source("election.elect", f"{text}\n{said}"))[0]
-    return prove(protocol, ProofOptions(sizes, search=False, seconds=0.5), lambda _: None)
+    return prove(protocol, ProofOptions(sizes, search=False, seconds=0.5))
 
 
 @pytest.mark.slow

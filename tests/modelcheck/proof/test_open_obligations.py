@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.open_obligations import guess_inductive, only_implications_fail
 from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
@@ -33,5 +34,5 @@ safety never_second: not second
 def test_guess_inductive_agrees_with_proof(clauses: tuple[str, ...], expected: bool) -> None:
     protocol = api.parse(SPEC)
     setting = make_proof_setting(protocol, (3,), resolve_assumptions(protocol, None, None))
-    assert guess_inductive(setting, clauses, 60.0, 1) is expected
-    assert only_implications_fail(discharge({3: setting}, clauses, 60.0, 1, lambda _: None)) is expected
+    assert guess_inductive(setting, clauses, 60.0, DEFAULT_RUN) is expected
+    assert only_implications_fail(discharge({3: setting}, clauses, 60.0, DEFAULT_RUN)) is expected

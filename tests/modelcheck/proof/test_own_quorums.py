@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.source import Source
@@ -16,7 +17,7 @@ CLAUSES = LEARNERS.with_suffix(".invariant").read_text(encoding="utf-8").splitli
 
 def prove_learners(clauses):
     protocol = append_user_clauses(load(LEARNERS)[0], Source("clauses", "".join(clauses)))
-    return prove(protocol, ProofOptions((3, None), search=False, seconds=60.0), lambda _: None).sizes
+    return prove(protocol, ProofOptions((3, None), search=False, seconds=60.0)).sizes
 
 
 @pytest.mark.parametrize(
@@ -27,7 +28,7 @@ def prove_learners(clauses):
 def test_dynamic_quorum_is_rejected_for_any_size(path):
     protocol = load(path)[0]
     assert "quorum" not in make_untimed_setting(protocol, None).quorum_systems
-    (size,) = prove(protocol, ProofOptions((None,), search=False), lambda _: None).sizes
+    (size,) = prove(protocol, ProofOptions((None,), search=False)).sizes
     assert not size.proved
     assert "`quorum`" in size.refused
 

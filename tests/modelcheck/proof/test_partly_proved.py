@@ -2,6 +2,7 @@
 
 import pytest
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -36,7 +37,7 @@ check small: 2 nodes, channel <= 1
 @pytest.mark.slow
 def test_search_stops_when_remaining_sizes_are_unsupported() -> None:
     told: list[str] = []
-    proof = prove(check(Source("counted", ONE_VOTE))[0], ProofOptions((3, None)), told.append)
+    proof = prove(check(Source("counted", ONE_VOTE))[0], ProofOptions((3, None)), RunContext(report=told.append))
     three, any_number = proof.sizes
     assert three.proved
     assert any_number.refused

@@ -6,9 +6,10 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.proof import counterexamples, searches
+from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof, prove
+from oneleader.modelcheck.proof.prove import ProofOptions, explain_failed_proof, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
 from tests.paths import ROOT
@@ -72,7 +73,7 @@ def test_relational_search_is_skipped_if_the_network_cannot_be_weakened():
 @pytest.mark.parametrize("text", [MANY_NUMBERS, MANY_FLAGS], ids=["many atoms", "many patterns"])
 def test_templates_cover_the_whole_of_a_wide_spec(text, monkeypatch):
     monkeypatch.setattr(searches, "FrameClauses", None)
-    proof = prove(api.parse(text), ProofOptions((3,)), lambda _: None)
+    proof = prove(api.parse(text), ProofOptions((3,)))
     assert proof.proved
     assert not proof.search_limits
 
@@ -82,7 +83,7 @@ def test_report_names_the_limit_if_no_search_succeeds(monkeypatch):
         raise UnprovableError("this many variables")
 
     monkeypatch.setattr(searches, "InvariantSearch", refuse)
-    proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)), lambda _: None)
+    proof = prove(api.parse(MANY_NUMBERS), ProofOptions((3,)))
     assert not proof.proved
     report = " ".join(api.ProofResult(proof, None, 0.0, ()).to_text().lower().split())
     assert proof.search_limits
@@ -95,4 +96,4 @@ def test_violation_on_a_weaker_network_does_not_refute_the_spec():
     protocol, options = api.load(ELECTIONS / "lockserv.elect"), ProofOptions((2,))
     proof = replace(make_unattempted_proof(protocol, options), network=WEAKEST_NETWORK)
     assert counterexamples.explore_checks(proof, 600.0).is_real
-    assert counterexamples.explain_failed_proof(proof, options, lambda _: None) is None
+    assert explain_failed_proof(proof, options) is None

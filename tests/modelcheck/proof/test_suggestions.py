@@ -6,11 +6,12 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import counterexamples, suggestions
-from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE, deadline_after
+from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inference.relational import frame_clauses
-from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.proof.prove import EXPLANATIONS, ProofOptions
 from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from tests.modelcheck.proof.test_user_clauses import SPEC, parse_clause
@@ -33,7 +34,7 @@ check small: 2 nodes
 def without_time_limits(monkeypatch):
     monkeypatch.setattr(suggestions, "CHECK_SECONDS", 600.0)
     monkeypatch.setattr(suggestions, "MAX_SECONDS", 600.0)
-    monkeypatch.setattr(counterexamples, "_find_violation", lambda *_: None)
+    monkeypatch.setattr("oneleader.modelcheck.proof.prove.EXPLANATIONS", EXPLANATIONS[-1:])
 
 
 def prove(text, size=3):
@@ -46,9 +47,9 @@ def suggest(text, size=3):
     return result.to_json()["suggested_clauses"]
 
 
-def check_clause(body, spec=SPEC, until=NO_DEADLINE):
+def check_clause(body, spec=SPEC, run=DEFAULT_RUN):
     proof = make_unattempted_proof(api.parse(spec), ProofOptions((3,)))
-    return suggestions.check_clauses(proof, (ClauseDeclaration("clause", "", parse_clause(body)),), until)
+    return suggestions.check_clauses(proof, (ClauseDeclaration("clause", "", parse_clause(body)),), run)
 
 
 @pytest.mark.parametrize("network", ["loss, duplication, reordering", "loss"])
@@ -81,7 +82,7 @@ def test_nothing_is_suggested_without_a_check():
 
 def test_nothing_is_suggested_without_time_to_check_it():
     assert check_clause("forall n led with t: n.round > 0").covers_all_checks
-    assert check_clause("forall n led with t: n.round > 0", until=deadline_after(-1)) is None
+    assert check_clause("forall n led with t: n.round > 0", run=DEFAULT_RUN.within(-1)) is None
 
 
 @pytest.mark.parametrize("limit", [3, 5], ids=["first check", "later check"])
@@ -91,9 +92,9 @@ def test_false_clause_is_refuted(limit):
 
 
 def test_smaller_bounds_are_reported_if_no_check_finishes(monkeypatch):
-    def explore_small_checks(proof, seconds, checks, *arguments):
+    def explore_small_checks(proof, seconds, run, checks, *arguments):
         small = [check for check in checks if check.rows[0].bounds[0].limit == 1]
-        return counterexamples.explore_checks(proof, seconds, small, *arguments)
+        return counterexamples.explore_checks(proof, seconds, run, small, *arguments)
 
     monkeypatch.setattr(suggestions, "explore_checks", explore_small_checks)
     suggestion = check_clause("forall n led with t: n.round > 0")
@@ -124,7 +125,7 @@ def test_suggestion_replaces_a_deleted_clause(spec, name):
 def test_clause_that_is_false_at_the_largest_requested_size_is_refuted():
     proof = replace(make_unattempted_proof(api.parse(SPEC), ProofOptions()), sizes=(SizeProof(4, "4 nodes", ()),))
     clause = ClauseDeclaration("clause", "", parse_clause("size({n in node if n.leads}) < 4"))
-    assert suggestions.check_clauses(proof, (clause,), NO_DEADLINE).violated == ("clause",)
+    assert suggestions.check_clauses(proof, (clause,), DEFAULT_RUN).violated == ("clause",)
 
 
 def test_counted_majority_gets_advice_to_use_a_quorum():

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -60,7 +61,7 @@ def silent(_: str) -> None:
 
 def proved(text: str, *sizes: int | None, search: bool = False) -> Proof:
     protocol, _ = check(Source("watchdog.elect", text))
-    return prove(protocol, ProofOptions(sizes or (2, None), search=search, seconds=5.0), silent)
+    return prove(protocol, ProofOptions(sizes or (2, None), search=search, seconds=5.0))
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +72,7 @@ def proof() -> Proof:
 @pytest.fixture(scope="module")
 def original(proof: Proof, tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("certificates") / "watchdog"
-    save_certificate(proof, folder, "0", silent)
+    save_certificate(proof, folder, "0", DEFAULT_RUN)
     return folder
 
 
@@ -128,7 +129,7 @@ def test_recheck_accepts_certificate_with_excluded_faults(proof: Proof, certific
 def test_certificate_lists_unproved_properties(tmp_path: Path) -> None:
     """That those it claims hold says nothing of the others."""
     unshown = WATCHDOG[: WATCHDOG.index("invariant the_beat_comes_first")] + "\ncheck small: 2 nodes, turns <= 2\n"
-    save_certificate(proved(unshown), tmp_path / "part", "0", silent)
+    save_certificate(proved(unshown), tmp_path / "part", "0", DEFAULT_RUN)
     found = rechecked(tmp_path / "part")
     assert found.holds, (found.wrong, found.open)
     assert found.left_open == ("none_is_missed (stated without pause), for 2 or any number",)
@@ -218,7 +219,7 @@ def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path) ->
     stricter = WATCHDOG.replace("none_is_missed without pause", "none_is_missed")
     original, _ = check(Source("watchdog.elect", stricter))
     forged = replace(proof, original=original, beside=tuple(replace(p, original=original) for p in proof.beside))
-    save_certificate(forged, tmp_path / "forged", "0", silent)
+    save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
     assert not rechecked(tmp_path / "forged").holds
 
 
@@ -264,7 +265,7 @@ def test_inferred_clauses_are_saved_with_their_excluded_faults(tmp_path: Path) -
     assert beside.found
     assert all(" without restart" in clause.text for clause in beside.found)
     assert found.protocol is beside.protocol
-    save_certificate(found, tmp_path / "found", "0", silent)
+    save_certificate(found, tmp_path / "found", "0", DEFAULT_RUN)
     again = rechecked(tmp_path / "found", found.original, 20.0)
     assert again.holds, (again.wrong, again.open)
 
@@ -274,5 +275,5 @@ def test_liveness_property_gets_no_proof_group() -> None:
     text = WATCHDOG.replace(
         "check small", "recovers one_beats without pause, restart: exists n in node: true\n\ncheck small"
     )
-    proof = prove(check(Source("watchdog", text))[0], ProofOptions((2,), search=False), silent)
+    proof = prove(check(Source("watchdog", text))[0], ProofOptions((2,), search=False))
     assert [one.without for one in proof.beside] == [RESTART, PAUSE]

@@ -8,6 +8,8 @@ import pytest
 
 from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETRY
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.native.engine import NativeSearch
 from oneleader.modelcheck.search.adaptive_por import GIVEN_UP, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice
@@ -80,13 +82,13 @@ def test_progress_names_a_known_violation_during_the_search_for_a_shorter_run(mo
         return run_search(self, search, None, *arguments)
 
     monkeypatch.setattr(ReducingSearch, "_run_search", report_once)
-    explore(WRONG, EARLY, lambda _, progress: subjects.append(progress.about))
-    assert ["violated" in subject for subject in subjects] == [False, False, True]
+    explore(WRONG, EARLY.with_run(RunContext(report=subjects.append)))
+    assert ["violated" in subject for subject in subjects if "states" in subject] == [False, False, True]
 
 
 def test_interrupted_trace_reconstruction_starts_no_new_search(monkeypatch: pytest.MonkeyPatch) -> None:
     asked = []
-    monkeypatch.setattr(ReducingSearch, "_trace", lambda _, hit: asked.append(hit))
+    monkeypatch.setattr(NativeSearch, "trace", lambda _, hit: asked.append(hit))
     found = explore(WRONG, EARLY)
     assert found.reason == "failure: violated; the counterexample could not be reconstructed within the limits"
     assert len(asked) == 1 and found.outcome.reduced_after is not None
@@ -135,4 +137,4 @@ def test_por_is_retried_without_properties_it_witnessed() -> None:
 
 @pytest.mark.slow
 def test_no_resume_remark_for_checkpoint_of_same_run(tmp_path) -> None:
-    assert explore(WRONG, replace(EARLY, kept=tmp_path)).remarks == ()
+    assert explore(WRONG, replace(EARLY, checkpoint_directory=tmp_path)).remarks == ()

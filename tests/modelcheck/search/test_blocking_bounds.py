@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.search import blocking_bounds
-from oneleader.modelcheck.search.blocking_bounds import with_what_stops_it
+from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.spec.source import Source
@@ -34,10 +34,10 @@ check small: 2 nodes, n <= 2, channel <= 1
 
 
 def test_coverage_names_bounds_that_block_handlers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(blocking_bounds, "SECONDS", 0)  # however slow the compiler is
+    monkeypatch.setattr(blocking_bounds, "SECONDS", 10_000)  # however slow the compiler is
     protocol = check(Source("p", TEXT))[0]
     options = Options()
-    verdict = with_what_stops_it(
+    verdict = add_blocking_bounds(
         protocol, protocol.checks[0], run_check(protocol, protocol.checks[0], options), options
     )
     assert dict(verdict.coverage.stopped_by) == {
@@ -56,4 +56,4 @@ def test_bound_that_cannot_be_raised_is_not_blamed() -> None:
     protocol = check(Source("p", text + "action never if id > 2: n := 1\ncheck small: 2 nodes\n"))[0]
     options = Options(choice=Choice(engine=EngineKind.PYTHON))
     verdict = run_check(protocol, protocol.checks[0], options)
-    assert with_what_stops_it(protocol, protocol.checks[0], verdict, options).coverage.stopped_by == ()
+    assert add_blocking_bounds(protocol, protocol.checks[0], verdict, options).coverage.stopped_by == ()

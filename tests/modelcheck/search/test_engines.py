@@ -6,8 +6,9 @@ import pytest
 
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import Choice, prepare_engine
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
 from tests.compiler import needs_compiler

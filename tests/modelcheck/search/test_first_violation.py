@@ -6,8 +6,9 @@ import shutil
 
 import pytest
 
-from oneleader.modelcheck.search.checks import Options, build_models, explore
+from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 

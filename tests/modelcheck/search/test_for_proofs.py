@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from oneleader.modelcheck.search.checks import Options, combine_answers, run_check
+from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.combine import combine_answers
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

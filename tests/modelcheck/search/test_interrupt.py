@@ -15,7 +15,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.render.report import format_exploration
-from oneleader.modelcheck.search import checks
+from oneleader.modelcheck.search import checks, exploration
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.builtin import list_builtin_specs
@@ -27,10 +27,10 @@ from tests.support.commands import run_cli
 
 @pytest.fixture
 def pressed_before_each_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    def press(*_: object) -> None:
+    def press(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(checks, "prepare_engine", press)
+    monkeypatch.setattr(exploration, "prepare_engine", press)
 
 
 def test_ctrl_c_before_search_gives_unknown(pressed_before_each_search: None) -> None:

@@ -8,8 +8,9 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_faults

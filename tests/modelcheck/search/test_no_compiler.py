@@ -10,7 +10,7 @@ from oneleader.modelcheck.native import build
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
-from oneleader.modelcheck.search.verdict import Answer, Result
+from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.support.commands import run_cli
@@ -42,9 +42,9 @@ def _small_limits_and_no_compiler(monkeypatch):
     monkeypatch.setattr(no_compiler, "MAX_STATES_FOR_LIVENESS", 4)
 
 
-def run(options=None, remarked=None):
+def run(options=None, on_remark=lambda _: None):
     protocol, _ = check(Source("flags.elect", SPEC.format(most=6)))
-    return run_check(protocol, protocol.checks[0], options or Options(), remarked=remarked)
+    return run_check(protocol, protocol.checks[0], options or Options(), on_remark=on_remark)
 
 
 def test_small_sizes_are_checked_first_and_large_ones_skipped():
@@ -54,7 +54,7 @@ def test_small_sizes_are_checked_first_and_large_ones_skipped():
         ((3,), Answer.UNKNOWN),
         ((5,), Answer.UNKNOWN),
     ]
-    assert verdict.explorations[2].reason == no_compiler.TOO_MANY_STATES
+    assert verdict.explorations[2].python_limit is PythonLimit.STATES
     assert (verdict.answer, verdict.skipped) == (Answer.UNKNOWN, ("6 nodes",))
 
 
@@ -68,8 +68,8 @@ def test_next_step_is_a_compiler_and_not_a_greater_depth(tmp_path):
 def test_all_checks_of_a_command_share_the_limit():
     head = SPEC.format(most=6).partition("check sizes")[0]
     result = api.check(api.parse(f"{head}check first: 4 nodes\ncheck second: 3 nodes\ncheck third: 2 nodes\n"))
-    reasons = [verdict.explorations[0].reason for verdict in result.verdicts]
-    assert reasons[:2] == [no_compiler.TOO_MANY_STATES_FOR_LIVENESS, no_compiler.TOO_MANY_STATES]
+    limits = [verdict.explorations[0].python_limit for verdict in result.verdicts]
+    assert limits[:2] == [PythonLimit.LIVENESS_STATES, PythonLimit.STATES]
     assert result.verdicts[2].answer is Answer.HOLDS
 
 
@@ -77,7 +77,7 @@ def test_safety_is_decided_where_liveness_is_left_out():
     exploration = run().explorations[1]
     results = {result.name: result.result for result in exploration.properties}
     assert (results["few_are_ready"], results["all_get_ready"]) == (Result.HOLDS, Result.UNDECIDED)
-    assert exploration.reason == no_compiler.TOO_MANY_STATES_FOR_LIVENESS
+    assert exploration.python_limit is PythonLimit.LIVENESS_STATES
 
 
 def test_violation_in_the_last_partial_level_is_reported():
@@ -91,7 +91,7 @@ def test_limits_and_compiler_hint_are_announced_before_search():
         raise LookupError(remark)
 
     with pytest.raises(LookupError, match=r"skips sizes .* liveness .* pip install '\.\[compiler\]'"):
-        run(remarked=stop)
+        run(on_remark=stop)
 
 
 @pytest.mark.parametrize("options", [Options(choice=Choice(EngineKind.PYTHON)), Options(limits=Limits(seconds=1e6))])

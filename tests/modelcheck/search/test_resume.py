@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
 from oneleader.modelcheck.search import checks
-from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import Choice, EngineKind
-from oneleader.modelcheck.search.resume import run_resumable_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -25,14 +25,16 @@ check small:
 
 
 def test_decided_explorations_are_cached_per_options(tmp_path, monkeypatch):
-    protocol, explore, made = check(Source("lamps.elect", TEXT))[0], checks.explore, []
-    monkeypatch.setattr(checks, "explore", lambda *given: made.append(given) or explore(*given))
+    protocol, explore, made = check(Source("lamps.elect", TEXT))[0], checks.search_safety, []
+    monkeypatch.setattr(checks, "search_safety", lambda *given: made.append(given) or explore(*given))
 
     def checked(**changes):
         made.clear()
-        with open_result_cache(tmp_path / "pieces", b""):
-            return run_resumable_check(
-                protocol, protocol.checks[0], replace(Options(choice=Choice(EngineKind.PYTHON)), **changes)
+        with open_result_cache(tmp_path / "pieces", b"") as cache:
+            return run_check(
+                protocol,
+                protocol.checks[0],
+                replace(Options(choice=Choice(EngineKind.PYTHON)), **changes).with_run(RunContext(cache=cache)),
             )
 
     for _ in range(2):

@@ -45,7 +45,7 @@ check quick: 1 node, count <= 1
 @pytest.fixture
 def searches(monkeypatch, tmp_path):
     """Enable reuse with an empty store, and return the list of the models that are searched."""
-    searched, explore = [], checks.explore
+    searched, explore = [], checks.search_safety
 
     def record(model, *arguments):
         searched.append(model)
@@ -54,7 +54,7 @@ def searches(monkeypatch, tmp_path):
     monkeypatch.setenv(earlier_runs.REUSE_VARIABLE, "1")
     monkeypatch.setattr(earlier_runs, "cache_directory", lambda: tmp_path)
     monkeypatch.setattr(reuse, "IMPORT_TIME", math.inf)
-    monkeypatch.setattr(checks, "explore", record)
+    monkeypatch.setattr(checks, "search_safety", record)
     return searched
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import find_disjoint_quorums
 from oneleader.spec.overrides import check_from

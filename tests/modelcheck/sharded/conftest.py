@@ -1,11 +1,8 @@
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
-from oneleader.modelcheck.native.build import UNOPTIMISED, limit_optimization
 from oneleader.modelcheck.native.engine import Explorer
 from tests.modelcheck.native import models
 from tests.modelcheck.native.search_support import ORACLE
@@ -13,9 +10,8 @@ from tests.modelcheck.sharded.searches import parted_explorer
 
 
 @pytest.fixture(scope="module", autouse=True)
-def unoptimised() -> Iterator[None]:
-    with limit_optimization(UNOPTIMISED):
-        yield
+def unoptimised(quickly_compiled: None) -> None:
+    """Apply `quickly_compiled` to every module in this directory."""
 
 
 @pytest.fixture(scope="module")

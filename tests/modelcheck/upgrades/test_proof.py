@@ -13,10 +13,6 @@ from oneleader.spec.upgrade import parse_initializers
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 
 
-def told(_: str) -> None:
-    pass
-
-
 def provable(text: str) -> Protocol:
     """Who votes for itself sends that vote, too."""
     return protocol(
@@ -28,6 +24,6 @@ def provable(text: str) -> Protocol:
 def test_shared_invariants_prove_mixed_cluster() -> None:
     old, new = provable(VOTES), provable(CHOICES)
     world = World(begun=parse_initializers(["choice = voted_for", "voted_for = choice"], old, new))
-    found = prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY), told)
+    found = prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY))
     assert found.reason == ""
-    assert prove(found.protocol, ProofOptions(sizes=(None,), search=False), told).proved
+    assert prove(found.protocol, ProofOptions(sizes=(None,), search=False)).proved

@@ -9,7 +9,8 @@ from oneleader.modelcheck.fault_tolerance.scenarios import (
     iter_crash_scenarios,
     iter_partition_scenarios,
 )
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.typecheck import load

@@ -17,4 +17,4 @@ def test_interrupt_during_tolerance_analysis_propagates(monkeypatch):
     monkeypatch.setattr(sizes, "check_size", lambda *_: None)
     raft = load(list_builtin_specs()["raft"])[0]
     with pytest.raises(KeyboardInterrupt):
-        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, None, survives, Options(), lambda _: None, ProofStatus())
+        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, None, survives, Options(), ProofStatus())

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.search.checks import Options, build_model
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_model
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source

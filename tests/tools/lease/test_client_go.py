@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 from math import ceil
@@ -11,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from oneleader.modelcheck.native.build import UNOPTIMISED, limit_optimization
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.lease import client_go
@@ -46,9 +44,8 @@ GRID = [
 
 
 @pytest.fixture(autouse=True)
-def compile_quickly() -> Iterator[None]:
-    with limit_optimization(UNOPTIMISED):
-        yield
+def compile_quickly(quickly_compiled: None) -> None:
+    """Apply `quickly_compiled` to every test in this module."""
 
 
 def read_spec(retry: int) -> str:

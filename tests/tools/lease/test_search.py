@@ -10,7 +10,8 @@ import pytest
 
 from oneleader.cli import lease
 from oneleader.modelcheck.base.outcome import Status
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Check, Protocol
@@ -51,7 +52,7 @@ def test_every_query_yields_a_model(name: str, monkeypatch: pytest.MonkeyPatch) 
         assert build_models(protocol, check, options)
         raise UndecidedError
 
-    monkeypatch.setattr(checks, "run_resumable_check", record_models)
+    monkeypatch.setattr(checks, "run_check", record_models)
     case = make_case(ELECTORS[name], ELECTORS[name].defaults)
     queries = [(NO_SPLIT_BRAIN, None), (OVERLAP_ENDS, None), (FAILS_OVER, None)]
     for property_name, paused in [*queries, (NO_SPLIT_BRAIN, CLIENT), (LEADER_STAYS, case.elector.server)]:
@@ -192,7 +193,7 @@ def test_every_search_uses_the_granted_ttl(
 def test_incomplete_search_gives_no_result(
     status: Status, raised: type[BaseException], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    run = checks.run_resumable_check
+    run = checks.run_check
 
     def stop_early(*arguments: object, **keywords: object) -> Verdict:
         verdict = run(*arguments, **keywords)
@@ -200,7 +201,7 @@ def test_incomplete_search_gives_no_result(
         stopped = replace(first, answer=Answer.UNKNOWN, outcome=replace(first.outcome, status=status), liveness=())
         return replace(verdict, explorations=(stopped,))
 
-    monkeypatch.setattr(checks, "run_resumable_check", stop_early)
+    monkeypatch.setattr(checks, "run_check", stop_early)
     with pytest.raises(raised):
         check_property(make_case(ZOOKEEPER, Settings(9_000, 0, 0, 1_000, 1_000)), NO_SPLIT_BRAIN)
 

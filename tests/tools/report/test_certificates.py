@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -30,10 +31,10 @@ def _silent(_: str) -> None:
 def test_certificate_without_the_spec_faults_is_rejected(tmp_path: Path) -> None:
     protocol = check(Source("one_vote.elect", SPEC.replace("\ncheck small", "\nfaults: restart\ncheck small")))[0]
     for faults, wrong in (((), (OTHER_WORLD,)), (None, ())):
-        proof = prove(protocol, ProofOptions((3,), faults=faults, search=False), _silent)
+        proof = prove(protocol, ProofOptions((3,), faults=faults, search=False))
         folder = tmp_path / str(faults)
-        save_certificate(proof, folder, "1", _silent, CertificateOptions(refutations=False, times=False))
-        found = recheck_archive(pack_directory(folder, "proof"), protocol, 20.0, 1, _silent)
+        save_certificate(proof, folder, "1", DEFAULT_RUN, CertificateOptions(refutations=False, times=False))
+        found = recheck_archive(pack_directory(folder, "proof"), protocol, 20.0, DEFAULT_RUN)
         assert found.found.holds
         assert found.wrong == wrong
         assert (found.certified is None) is bool(wrong)

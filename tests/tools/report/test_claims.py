@@ -10,7 +10,8 @@ import pytest
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
-from oneleader.modelcheck.search.checks import Options, build_models
+from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Result
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol

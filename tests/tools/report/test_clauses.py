@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.tools.report import clauses
 from oneleader.tools.report.certificates import build_certificate
 from tests.tools.report.made import RAFT
@@ -11,12 +12,12 @@ from tests.tools.report.made import RAFT
 
 @pytest.mark.slow
 def test_worker_processes_justify_the_same_clauses(monkeypatch):
-    certificate = build_certificate(RAFT, lambda _: None)
+    certificate = build_certificate(RAFT, DEFAULT_RUN)
     (group,) = certificate.claimed.groups
 
     def list_needed(min_clauses_to_fork):
         monkeypatch.setattr(clauses, "MIN_CLAUSES_TO_FORK", min_clauses_to_fork)
-        justifications = clauses.justify_clauses(group, certificate.whole, lambda _: None)
+        justifications = clauses.justify_clauses(group, certificate.whole, DEFAULT_RUN)
         return [name for name, justification in justifications.items() if justification.fails is not None]
 
     needed = list_needed(1)

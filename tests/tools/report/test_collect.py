@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.report.build import report_of
@@ -27,7 +28,7 @@ check large: 3 nodes
 
 def reported(text: str) -> Report:
     protocol = check(Source("idle.elect", text))[0]
-    inputs = collect_inputs(protocol, False, lambda *_: None, Extras, 1, lambda _: None)
+    inputs = collect_inputs(protocol, False, lambda *_: None, Extras, DEFAULT_RUN)
     return load_wording().apply(report_of(inputs, frozenset(), {}, "1"))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.report.build import MISTAKES, report_of
@@ -34,11 +35,9 @@ faults: restart
 @pytest.mark.usefixtures("quickly_compiled")
 def test_surviving_mutant_is_listed_first_with_trace() -> None:
     protocol = check(Source("keeper.elect", SPEC))[0]
-    mutation_results = run_mutation_testing(protocol, 1, lambda _: None)
+    mutation_results = run_mutation_testing(protocol, DEFAULT_RUN)
     assert mutation_results is not None
-    found = collect_inputs(
-        protocol, False, lambda *_: None, lambda: Extras(mistakes=mutation_results), 1, lambda _: None
-    )
+    found = collect_inputs(protocol, False, lambda *_: None, lambda: Extras(mistakes=mutation_results), DEFAULT_RUN)
     mistakes = report_of(found, frozenset({MISTAKES}), {}, "1").mistakes
     answers = [one.answer for one in mistakes]
     assert len(answers) == len(mutation_results.survey.judged) > 4
@@ -55,4 +54,4 @@ def test_surviving_mutant_is_listed_first_with_trace() -> None:
 @pytest.mark.usefixtures("quickly_compiled")
 def test_mutation_testing_is_skipped_for_violated_spec() -> None:
     protocol = check(Source("keeper.elect", f"{SPEC}safety none_is_granted: granted < 1\n"))[0]
-    assert run_mutation_testing(protocol, 1, lambda _: None) is None
+    assert run_mutation_testing(protocol, DEFAULT_RUN) is None

@@ -10,6 +10,7 @@ import msgspec
 import pytest
 from msgspec.structs import replace
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.tools.report.build import report_of
@@ -61,7 +62,7 @@ MEASURED = (StepDuration(what=HOSTILE, seconds=1.5),)
 
 @pytest.fixture(scope="module")
 def report(quickly_compiled: None) -> Report:
-    found = collect_inputs(PROTOCOL, False, lambda *_: None, Extras, 1, lambda _: None)
+    found = collect_inputs(PROTOCOL, False, lambda *_: None, Extras, DEFAULT_RUN)
     return report_of(found, frozenset(), {"comparison": HOSTILE}, "1.2.3")
 
 

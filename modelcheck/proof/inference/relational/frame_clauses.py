@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice, product
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import Sample, make_sample
 from oneleader.modelcheck.proof.inference.clause_source import (
@@ -74,6 +75,7 @@ class FrameClauses(ClauseSource):
         settings: The setting for each size. It must be untimed, with a monotonic message set as its network.
         singletons: The kinds that have exactly one process.
         has_history: Whether clauses may mention past leaders.
+        run: The run that provides the workers.
         max_literals: The length of the longest clause.
 
     Raises:
@@ -87,6 +89,7 @@ class FrameClauses(ClauseSource):
         settings: Mapping[int, Setting],
         singletons: frozenset[str],
         has_history: bool,
+        run: RunContext = DEFAULT_RUN,
         max_literals: int = MAX_LITERALS,
     ) -> None:
         protocol, self._effort = settings[FIRST_SIZE].protocol, ELECTION_EFFORT
@@ -98,7 +101,7 @@ class FrameClauses(ClauseSource):
             for frame in build_frames(protocol)
             if has_history or all(fact.form is not Form.LED for fact in frame.facts)
         ]
-        self._samples = _sample_states(settings, self._effort.steps_by_size)
+        self._samples = _sample_states(settings, self._effort.steps_by_size, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
@@ -106,6 +109,7 @@ class FrameClauses(ClauseSource):
         self.sample_count = len(samples)
         self._minimal = {frame: MinimalClauses(frame) for frame in frames}
         for tracker in self._minimal.values():
+            run.check()
             tracker.learn(tables)
         self._known = {frame: KnownRows() for frame in frames}
         self._pending = [tables]
@@ -205,7 +209,9 @@ def _fits_in_tables(sample: Sample) -> bool:
     return all(abs(number) < TABLE_NUMBER_LIMIT for number in sample.numbers)
 
 
-def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, int]) -> dict[int, list[Sample]]:
+def _sample_states(
+    settings: Mapping[int, Setting], steps_by_size: Mapping[int, int], run: RunContext
+) -> dict[int, list[Sample]]:
     models = {size: sample_initial_models(setting) for size, setting in settings.items()}
 
     def walk_size(size: int) -> list[list[semantics.State]]:
@@ -214,7 +220,7 @@ def _sample_states(settings: Mapping[int, Setting], steps_by_size: Mapping[int, 
     sizes = sorted(settings, key=lambda size: -steps_by_size[size])
     return {
         size: [make_sample(model, state) for model, walk in zip(models[size], states, strict=True) for state in walk]
-        for size, states in zip(sizes, map_distributed(walk_size, sizes, ("long walks", settings)), strict=True)
+        for size, states in zip(sizes, map_distributed(walk_size, sizes, run, ("long walks", settings)), strict=True)
     }
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice, product
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.atom import Sample, make_sample
@@ -62,6 +63,7 @@ class TemplateClauses(ClauseSource):
         settings: Mapping[int, Setting],
         singletons: frozenset[str],
         has_history: bool,
+        run: RunContext = DEFAULT_RUN,
         *,
         effort: int,
         tolerates_loss: bool,
@@ -94,7 +96,7 @@ class TemplateClauses(ClauseSource):
             return len(samples), [list_sampled_rows(shape, sizes, samples) for shape in self._trackers], held
 
         cache_key = "sampled rows", settings, singletons, has_history, effort, tolerates_loss
-        results = map_distributed(sample_size, sorted(settings, reverse=True), cache_key)
+        results = map_distributed(sample_size, sorted(settings, reverse=True), run, cache_key)
         for _, rows, _ in results:
             self.restore(rows)
         self.sample_count = sum(count for count, _, _ in results)

@@ -5,11 +5,13 @@ from dataclasses import replace
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.attempts import make_unattempted_proof
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
-from oneleader.modelcheck.proof.prove import ProofOptions, make_unattempted_proof
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.spec.builtin import list_builtin_specs
-from tests.modelcheck.proof.certificate.write_support import changed, rechecked, unheard
+from tests.modelcheck.proof.certificate.write_support import changed, rechecked
 
 RAFT = list_builtin_specs()["raft"].read_text(encoding="utf-8")
 
@@ -18,7 +20,7 @@ def certify(text, directory, guarantees=(Guarantee.EXCLUSIVE,)):
     """Write a certificate that claims the guarantees and nothing else, whether they hold or not."""
     proof = make_unattempted_proof(api.parse(text), ProofOptions((3,)))
     proof = replace(proof, guarantees=tuple(GuaranteeResult(guarantee, "", None) for guarantee in guarantees))
-    save_certificate(proof, directory, "1", unheard, CertificateOptions())
+    save_certificate(proof, directory, "1", DEFAULT_RUN, CertificateOptions())
 
 
 @pytest.mark.slow

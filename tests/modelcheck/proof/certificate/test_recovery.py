@@ -6,19 +6,21 @@ import shutil
 import pytest
 
 from oneleader import __version__, api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
-from oneleader.modelcheck.proof.prove import ProofOptions, prove_from_stored
+from oneleader.modelcheck.proof.own_clauses import prove_from_stored
+from oneleader.modelcheck.proof.prove import ProofOptions
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
 
 
 @pytest.fixture(scope="module")
 def certificate(tmp_path_factory):
     wanted, folder = ProofOptions(sizes=(3,), seconds=120), tmp_path_factory.mktemp("recovery") / "certificate"
-    proof = add_recovery(prove_from_stored(api.load("raft"), wanted, print), wanted, print)
-    save_certificate(proof, folder, __version__, print, CertificateOptions(refutations=False))
+    proof = add_recovery(prove_from_stored(api.load("raft"), wanted), wanted)
+    save_certificate(proof, folder, __version__, DEFAULT_RUN, CertificateOptions(refutations=False))
     return folder
 
 
@@ -49,7 +51,7 @@ def test_forged_recovery_is_rejected_even_from_another_build(certificate, forger
 
     def check():
         (folder / "manifest.json").write_text(json.dumps(manifest), encoding="utf-8")
-        return check_recovery(folder, read_manifest(folder), api.load(folder / "proof.elect"), Cvc5Options(120, 1))
+        return check_recovery(folder, read_manifest(folder), api.load(folder / "proof.elect"), Cvc5Options(120))
 
     assert not check().wrong
     FORGERIES[forgery](manifest["recovery"][0])

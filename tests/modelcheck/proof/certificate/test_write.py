@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.certificate.consistency import is_about, verify_file_hashes
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError
 from oneleader.modelcheck.proof.certificate.recheck import recheck
@@ -35,9 +36,9 @@ def protocol() -> Protocol:
 @pytest.fixture(scope="module")
 def original(protocol: Protocol, tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("certificates") / "one_vote"
-    proof = prove(protocol, ProofOptions((3, None), search=False), _silent)
+    proof = prove(protocol, ProofOptions((3, None), search=False))
     assert proof.proved, proof.unproved
-    save_certificate(proof, folder, "0", _silent)
+    save_certificate(proof, folder, "0", DEFAULT_RUN)
     return folder
 
 
@@ -62,13 +63,13 @@ def test_recheck_accepts_valid_certificate(certificate: Path, protocol: Protocol
 
 @pytest.mark.slow
 def test_cvc5_gives_its_own_proof_of_every_goal(certificate: Path, tmp_path: Path) -> None:
-    found = recheck(certificate, None, Cvc5Options(20.0, 2, tmp_path / "proofs"), unheard)
+    found = recheck(certificate, None, Cvc5Options(20.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
     assert found.holds, (found.wrong, found.open)
     proofs = [path.read_text() for path in (tmp_path / "proofs").rglob("*.cpc")]
     assert len(proofs) == found.counted.goals
     assert all("(step " in proof or "(assume " in proof for proof in proofs)
     with pytest.raises(FileExistsError):
-        recheck(certificate, None, Cvc5Options(1.0, 2, tmp_path / "proofs"), unheard)
+        recheck(certificate, None, Cvc5Options(1.0, DEFAULT_RUN, tmp_path / "proofs"), unheard)
 
 
 @pytest.mark.slow
@@ -227,16 +228,16 @@ safety small: x < 2
 def test_recheck_detects_text_appended_to_last_property(more: str, tmp_path: Path) -> None:
     original = check(Source("tiny.elect", ENDS_IN_A_PROPERTY))[0]
     forged = check(Source("tiny.elect", f"{ENDS_IN_A_PROPERTY}\n{INFERRED_HEADING}\n{more}"))[0]
-    proof = prove(forged, ProofOptions((2, None), search=False, seconds=2.0), _silent)
-    save_certificate(replace(proof, original=original), tmp_path / "forged", "0", _silent)
+    proof = prove(forged, ProofOptions((2, None), search=False, seconds=2.0))
+    save_certificate(replace(proof, original=original), tmp_path / "forged", "0", DEFAULT_RUN)
     assert any(one.startswith("proof.elect") for one in rechecked(tmp_path / "forged").wrong)
 
 
 @pytest.mark.slow
 def test_unicode_line_separators_in_comment_are_ignored(tmp_path: Path) -> None:
     text = ENDS_IN_A_PROPERTY.replace("x < 2", "x < 4  # a\u2028b\u2028c\x0cd")
-    proof = prove(check(Source("tiny.elect", text))[0], ProofOptions((2, None), search=True), _silent)
-    save_certificate(proof, tmp_path / "odd", "0", _silent)
+    proof = prove(check(Source("tiny.elect", text))[0], ProofOptions((2, None), search=True))
+    save_certificate(proof, tmp_path / "odd", "0", DEFAULT_RUN)
     assert rechecked(tmp_path / "odd").holds
 
 
@@ -282,10 +283,10 @@ def test_a_certificate_that_claims_nothing_does_not_hold(certificate: Path) -> N
 @pytest.mark.slow
 def test_certificate_contains_only_proved_sizes(tmp_path: Path) -> None:
     text = SPEC.replace("invariant led:", "invariant few: forall n in node: size(n.votes) <= 9\n\ninvariant led:")
-    proof = prove(check(Source("one_vote.elect", text))[0], ProofOptions((3, None), search=False), _silent)
+    proof = prove(check(Source("one_vote.elect", text))[0], ProofOptions((3, None), search=False))
     assert [one.proved for one in proof.sizes] == [True, False]
     told: list[str] = []
-    save_certificate(proof, tmp_path / "part", "0", told.append)
+    save_certificate(proof, tmp_path / "part", "0", RunContext(report=told.append))
     assert "verification conditions for the certificate" in told[0]  # before what may take minutes
     found = rechecked(tmp_path / "part", seconds=20.0)
     assert found.holds, (found.wrong, found.open)
@@ -295,7 +296,7 @@ def test_certificate_contains_only_proved_sizes(tmp_path: Path) -> None:
 
 def test_proofs_of_cvc5_are_not_put_into_the_certificate(certificate: Path) -> None:
     with pytest.raises(FileExistsError):
-        recheck(certificate, None, Cvc5Options(1.0, 2, certificate / "proofs"), unheard)
+        recheck(certificate, None, Cvc5Options(1.0, DEFAULT_RUN, certificate / "proofs"), unheard)
     assert not (certificate / "proofs").exists()
 
 
@@ -350,16 +351,16 @@ def test_recheck_rejects_empty_directory(tmp_path: Path) -> None:
 
 def test_save_does_not_overwrite_unrelated_directory(tmp_path: Path, protocol: Protocol) -> None:
     (tmp_path / "precious").write_text("!")
-    proof = prove(protocol, ProofOptions((3,), search=False), _silent)
+    proof = prove(protocol, ProofOptions((3,), search=False))
     with pytest.raises(FileExistsError):
-        save_certificate(proof, tmp_path, "0", _silent)
+        save_certificate(proof, tmp_path, "0", DEFAULT_RUN)
     assert [p.name for p in tmp_path.iterdir()] == ["precious"]
 
 
 @pytest.mark.slow
 def test_stored_raft_invariant_is_inductive() -> None:
     path = ROOT / "tests/modelcheck/proof/raft_with_invariant.elect"
-    proof = prove(load(path)[0], ProofOptions((3, None), search=False), _silent)
+    proof = prove(load(path)[0], ProofOptions((3, None), search=False))
     assert proof.proved, proof.unproved
 
 

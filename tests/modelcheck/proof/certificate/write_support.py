@@ -52,7 +52,7 @@ def unheard(_: object) -> None:
 
 
 def rechecked(folder: Path, spec: Protocol | None = None, seconds: float = 1.0) -> CertificateVerdict:
-    return recheck(folder, spec, Cvc5Options(seconds, 2), unheard)
+    return recheck(folder, spec, Cvc5Options(seconds), unheard)
 
 
 def changed(folder: Path, change: Callable[[dict[str, Any]], None], sealed: bool = True) -> None:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf as propositional
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.solvers import create_sat_solver, is_satisfiable
@@ -117,4 +118,4 @@ def test_goal_is_retried_after_guided_attempt_times_out(monkeypatch: pytest.Monk
     protocol = check(Source("passed_on.elect", PASSED_ON))[0]
     settings = {size: questions(protocol, size).setting for size in (2, 3)}
     clauses = tuple(one.name for one in protocol.properties if one.kind.value in ("safety", "invariant"))
-    assert all(one.proved for one in discharge(settings, clauses, 300.0, 1, lambda _: None))
+    assert all(one.proved for one in discharge(settings, clauses, 300.0, DEFAULT_RUN))

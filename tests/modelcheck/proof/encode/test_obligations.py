@@ -41,7 +41,7 @@ check small: 2 numbers
 
 @pytest.mark.parametrize("size", [1, 2, 3, None])
 def test_spec_names_do_not_clash_with_encoding_names(size: int | None) -> None:
-    proof = prove(check(Source("awkward.elect", AWKWARD))[0], ProofOptions((size,), search=False), lambda _: None)
+    proof = prove(check(Source("awkward.elect", AWKWARD))[0], ProofOptions((size,), search=False))
     assert proof.proved, [(one.file.title, one.answers) for one in proof.sizes[0].answers if not one.shown]
 
 
@@ -55,7 +55,7 @@ action a at node if x_y < 3: x_y := x_y + 1
 action b at node_x: y := 1
 """
     protocol = check(Source("alike.elect", text))[0]
-    assert prove(protocol, ProofOptions((1,), search=False), lambda _: None).proved
+    assert prove(protocol, ProofOptions((1,), search=False)).proved
     names = [claim.name for claim in list_well_formedness_claims(make_untimed_setting(protocol, 1))]
     assert len(set(names)) == len(names) == 2
 
@@ -63,9 +63,7 @@ action b at node_x: y := 1
 @pytest.mark.slow
 def test_changed_increment_is_not_proved() -> None:
     wrong = AWKWARD.replace("counted + 1", "counted + 2")
-    proof = prove(
-        check(Source("awkward.elect", wrong))[0], ProofOptions((2, None), search=False, seconds=2.0), lambda _: None
-    )
+    proof = prove(check(Source("awkward.elect", wrong))[0], ProofOptions((2, None), search=False, seconds=2.0))
     assert "below" in proof.unproved
     fixed, any_number = proof.sizes
     assert {one.answer for one in fixed.answers if "below" in one.open} == {"sat"}
@@ -109,9 +107,7 @@ invariant {name}: x <= 1
 
 check small: 2 nodes, x <= 2
 """
-    proof = prove(
-        check(Source("named.elect", text))[0], ProofOptions((2, None), search=False, seconds=2.0), lambda _: None
-    )
+    proof = prove(check(Source("named.elect", text))[0], ProofOptions((2, None), search=False, seconds=2.0))
     fixed, _ = proof.sizes  # for any number of processes there need not be such a clause
     assert not fixed.proved
     assert f"`{name}`" in fixed.refused

@@ -45,7 +45,7 @@ def flexible(seal: str, store: str) -> Protocol:
     ],
 )
 def test_two_quorum_systems_are_proved_iff_they_intersect(seal: str, store: str, is_proved: bool) -> None:
-    proof = prove(flexible(seal, store), ProofOptions((None,), search=False, seconds=0.5), lambda _: None)
+    proof = prove(flexible(seal, store), ProofOptions((None,), search=False, seconds=0.5))
     assert proof.proved == is_proved
 
 
@@ -63,7 +63,7 @@ def test_intersection_is_checked_for_all_sizes() -> None:
 def test_state_dependent_definition_is_not_a_quorum_system(members: str) -> None:
     protocol = flexible(f"2 * size(s & {members}) > size({members})", "size(s) >= 1")
     assert list(make_untimed_setting(protocol, None).quorum_systems) == ["enough_to_store"]
-    assert not prove(protocol, ProofOptions((None,), search=False, seconds=0.5), lambda _: None).proved
+    assert not prove(protocol, ProofOptions((None,), search=False, seconds=0.5)).proved
 
 
 def test_non_monotonic_definition_is_not_a_quorum_system() -> None:

@@ -47,7 +47,7 @@ def protocol_with(definitions: str) -> Protocol:
 
 
 def proof_of(definitions: str, size: int | None) -> SizeProof:
-    return prove(protocol_with(definitions), ProofOptions((size,), search=False), lambda _: None).sizes[0]
+    return prove(protocol_with(definitions), ProofOptions((size,), search=False)).sizes[0]
 
 
 @pytest.mark.parametrize("definitions", [GRID, WEIGHTS], ids=["grid", "weights"])

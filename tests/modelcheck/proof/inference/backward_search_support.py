@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from oneleader.modelcheck.proof.inference.deadline import NO_DEADLINE
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
@@ -13,6 +13,6 @@ ELECTION = (ROOT / "bench" / "elections" / "quorum_leader_election.elect").read_
 SHORT_TEMPLATES = partial(TemplateClauses, effort=0, tolerates_loss=False)
 
 
-def make_search(protocol, source=FrameClauses, sizes=(1, 3), until=NO_DEADLINE):
+def make_search(protocol, source=FrameClauses, sizes=(1, 3), run=DEFAULT_RUN):
     settings = {size: make_untimed_setting(protocol, size) for size in sizes}
-    return InvariantSearch("", source, settings, find_singleton_kinds(protocol), lambda _: None, until)
+    return InvariantSearch("", source, settings, find_singleton_kinds(protocol), run)

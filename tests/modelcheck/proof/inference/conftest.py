@@ -1,12 +1,15 @@
 import pytest
 
+from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof import searches
 
 
 @pytest.fixture
 def templates_only(monkeypatch):
     """Leave elections to the templates, which are otherwise used only if the frames fail."""
-    run = searches.Strategy.run
-    monkeypatch.setattr(
-        searches.Strategy, "run", lambda strategy, attempts: strategy.effort is None or run(strategy, attempts)
-    )
+    attempt = searches.Search.attempt
+
+    def skip_frames(search, *arguments):
+        return Reason.INCONCLUSIVE if search.effort is None else attempt(search, *arguments)
+
+    monkeypatch.setattr(searches.Search, "attempt", skip_frames)

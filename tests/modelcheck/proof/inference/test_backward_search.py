@@ -2,7 +2,7 @@
 
 import pytest
 
-from oneleader.modelcheck.proof.inference.deadline import DeadlineExceededError, deadline_after
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -23,7 +23,7 @@ def list_unproved(text: str) -> set[str]:
 @pytest.mark.slow
 def test_backward_search_finds_invariant() -> None:
     protocol = check(Source("election.elect", ELECTION))[0]
-    proof = prove(protocol, ProofOptions((3, None)), lambda _: None)
+    proof = prove(protocol, ProofOptions((3, None)))
     assert proof.proved
     assert proof.found
 
@@ -34,8 +34,8 @@ def test_backward_search_does_not_prove_broken_spec() -> None:
 
 
 def test_backward_search_stops_at_time_limit() -> None:
-    with pytest.raises(DeadlineExceededError):
-        make_search(check(Source("election.elect", ELECTION))[0], until=deadline_after(0.0)).find_invariant()
+    with pytest.raises(OutOfTimeError):
+        make_search(check(Source("election.elect", ELECTION))[0], run=DEFAULT_RUN.within(0.0)).find_invariant()
 
 
 def test_lemmas_of_abandoned_property_need_not_hold() -> None:

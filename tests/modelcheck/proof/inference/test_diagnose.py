@@ -3,7 +3,8 @@
 import pytest
 
 from oneleader import api
-from oneleader.modelcheck.proof.prove import ProofOptions, append_user_clauses, prove
+from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -42,7 +43,7 @@ def proof_of(text: str, clauses: str = "") -> Proof:
     protocol = check(Source("five.elect", text))[0]
     if clauses:
         protocol = append_user_clauses(protocol, Source("my.invariant", clauses))
-    return prove(protocol, ProofOptions((3, None)), lambda _: None)
+    return prove(protocol, ProofOptions((3, None)))
 
 
 @pytest.mark.slow

@@ -19,7 +19,7 @@ def read(name: str) -> Protocol:
 
 
 def proof_of(protocol: Protocol) -> Proof:
-    return prove(protocol, ProofOptions((3, None)), lambda _: None)
+    return prove(protocol, ProofOptions((3, None)))
 
 
 @pytest.mark.sampled(2)
@@ -44,7 +44,7 @@ def test_duplicated_lock_handoff_is_not_proved() -> None:
     """The holder keeps it when it sends it on."""
     text = (ELECTIONS / "decentralized_lock.elect").read_text(encoding="utf-8")
     wrong = check(Source("twice", text.replace("    has_lock := false\n", "", 1)))[0]
-    assert not prove(wrong, ProofOptions((3, None), search_seconds=20.0, seconds=0.5), lambda _: None).shown
+    assert not prove(wrong, ProofOptions((3, None), search_seconds=20.0, seconds=0.5)).shown
 
 
 @pytest.mark.slow
@@ -60,7 +60,7 @@ def test_proof_falls_back_to_reordering_network() -> None:
 def test_lock_on_duplicating_network_is_not_proved() -> None:
     text = (ELECTIONS / "lockserv.elect").read_text(encoding="utf-8")
     doubled = check(Source("doubled", text.replace("network: reordering", "network: reordering, duplication")))[0]
-    assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5), lambda _: None).shown
+    assert not prove(doubled, ProofOptions((3,), search_seconds=10.0, seconds=0.5)).shown
 
 
 @pytest.mark.slow
@@ -89,7 +89,7 @@ def test_lamport_mutex_is_proved_with_fifo_and_definitions() -> None:
 def test_a_mutex_that_does_not_wait_for_all_answers_is_not_proved() -> None:
     text = (ELECTIONS / "lamport_mutex.elect").read_text(encoding="utf-8")
     hasty = check(Source("hasty", text.replace("answered == node and is_first()", "is_first()")))[0]
-    assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5), lambda _: None).shown
+    assert not prove(hasty, ProofOptions((3,), search_seconds=20.0, seconds=0.5)).shown
 
 
 @pytest.mark.sampled(1)

@@ -4,6 +4,7 @@ from itertools import count
 
 import pytest
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
 from oneleader.modelcheck.proof.inference import backward_search
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -33,11 +34,13 @@ def test_repeatedly_interrupted_search_finishes_by_resuming(text, tmp_path, monk
     for tries in range(20):
         shown = count()
         try:
-            with open_result_cache(tmp_path / "pieces", b"") as pieces:
-                assert prove(protocol, ProofOptions((3,), seconds=120.0, search_seconds=3600.0), lambda _: None).proved
+            with open_result_cache(tmp_path / "pieces", b"") as cache:
+                assert prove(
+                    protocol, ProofOptions((3,), seconds=120.0, search_seconds=3600.0), RunContext(cache=cache)
+                ).proved
         except InterruptionError:
             continue
         assert tries
-        assert not pieces.problem
+        assert not cache.write_error
         return
     pytest.fail("it does not get on")

@@ -22,7 +22,8 @@ from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR
 from oneleader.modelcheck.proof.recovery.synthesis import is_proved, synthesize
 from oneleader.modelcheck.proof.scope import make_untimed_setting
 from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
-from oneleader.modelcheck.search.checks import Options, build_model, explore
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.models import build_model
 from oneleader.spec.overrides import check_from, parse_network
 from tests.compiler import needs_compiler
 
@@ -195,10 +196,10 @@ def test_lemmas_are_true_and_not_redundant():
 def test_ordered_network_gets_no_recovery_proof():
     protocol = api.load("raft")
     whole = append_clauses(protocol, next(list_stored_invariants(protocol))[1])
-    proof = prove(whole, ProofOptions(sizes=(3,), search=False), lambda _: None)
+    proof = prove(whole, ProofOptions(sizes=(3,), search=False))
     ordered = ProofOptions(sizes=(3,), network=parse_network("loss", whole, "test"))
     assert proof.proved
-    assert add_recovery(proof, ordered, lambda _: None).recovery == ()
+    assert add_recovery(proof, ordered).recovery == ()
 
 
 @pytest.mark.slow

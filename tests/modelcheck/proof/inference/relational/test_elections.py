@@ -93,12 +93,12 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
     "name", ["ceph", "kraft", "kudu", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
 )
 def test_ported_election_is_proved_for_any_size(name):
-    assert prove(load_election(name), PATIENT, lambda _: None).proved
+    assert prove(load_election(name), PATIENT).proved
 
 
 @pytest.mark.slow
 def test_election_with_learners_is_proved_for_a_fixed_size():
-    proof = prove(load_election("learners"), PATIENT, lambda _: None)
+    proof = prove(load_election("learners"), PATIENT)
     assert [(size.size, size.proved, bool(size.refused)) for size in proof.sizes] == [
         (3, True, False),
         (None, False, True),
@@ -109,19 +109,19 @@ def test_election_with_learners_is_proved_for_a_fixed_size():
 def test_election_that_needs_a_clause_with_four_literals_is_proved():
     resigning = "    granted := {self}\n    broadcast vote_request(epoch, true)\n\nleader"
     harmless_vote = resigning.replace("\n", "\n    send vote_response(epoch, false, true) to self\n", 1)
-    assert prove(load_election("kraft", (resigning, harmless_vote)), PATIENT, lambda _: None).proved
+    assert prove(load_election("kraft", (resigning, harmless_vote)), PATIENT).proved
 
 
 @pytest.mark.slow
 def test_invariant_that_fails_only_at_five_nodes_is_repaired():
     protocol = check(Source("variant.elect", generate_variant(63).text))[0]
-    assert prove(protocol, replace(PATIENT, sizes=(5,)), lambda _: None).proved
+    assert prove(protocol, replace(PATIENT, sizes=(5,))).proved
 
 
 @pytest.mark.slow
 def test_election_with_a_pair_token_is_proved():
     protocol = load_election("zen2", ("process node:", "process node ordered:"), ("token term", "token (term, self)"))
-    proof = prove(protocol, PATIENT, lambda _: None)
+    proof = prove(protocol, PATIENT)
     assert proof.proved
     assert "tokens_only_rise" in proof.clauses
 
@@ -158,7 +158,7 @@ def test_election_with_logs_is_proved_unless_nodes_vote_twice(votes_twice):
 def test_chain_of_quorum_lemmas_is_replaced_by_a_single_lemma():
     """In this variant, votes and acknowledgements of heartbeats share a message type."""
     protocol = check(Source("variant.elect", generate_variant(54).text))[0]
-    proof = prove(protocol, PATIENT, lambda _: None)
+    proof = prove(protocol, PATIENT)
     assert proof.proved
     assert sum("_has_vote_quorum" in name for name in proof.clauses) == 1
 
@@ -172,4 +172,4 @@ def test_whole_hypotheses_are_retried_if_the_brief_attempt_times_out(monkeypatch
 
     monkeypatch.setattr(size_solver, "is_proved_from", fail_brief_attempts)
     monkeypatch.setattr(size_solver, "GUIDED_SECONDS", PATIENT.seconds)
-    assert prove(load_election("rabbitmq_ra"), replace(PATIENT, sizes=(None,)), lambda _: None).proved
+    assert prove(load_election("rabbitmq_ra"), replace(PATIENT, sizes=(None,))).proved

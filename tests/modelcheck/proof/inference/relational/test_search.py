@@ -26,7 +26,7 @@ def test_relational_search_applies_only_to_value_passing_specs():
 
 @pytest.mark.slow
 def test_inferred_invariant_is_proved_for_any_size():
-    proof = prove(PROTOCOL, PATIENT, lambda _: None)
+    proof = prove(PROTOCOL, PATIENT)
     assert proof.proved
     assert "done_so_enough_keepers" in proof.clauses
 
@@ -38,7 +38,7 @@ def test_no_invariant_is_found_if_ballot_can_decrease():
 
 @pytest.mark.slow
 def test_flexible_paxos_is_proved_without_help():
-    assert prove(load(ELECTIONS / "flexible_paxos.elect")[0], PATIENT, lambda _: None).proved
+    assert prove(load(ELECTIONS / "flexible_paxos.elect")[0], PATIENT).proved
 
 
 @pytest.mark.slow
@@ -76,7 +76,7 @@ def test_search_gives_up_when_numbers_overflow_tables():
 @pytest.mark.slow
 def test_too_few_distinct_values_leave_spec_unproved():
     protocol = changed(("    done:", "    given id: distinct int 1..2\n    done:"))
-    (size,) = prove(protocol, ProofOptions((2,), seconds=60.0), lambda _: None).sizes
+    (size,) = prove(protocol, ProofOptions((2,), seconds=60.0)).sizes
     assert not size.proved
     assert not size.refused
 
@@ -91,7 +91,7 @@ def test_search_supports_optional_enum_values():
         ("offered == 0", "offered == none"),
         ("check small", f"safety was_offered: {was_offered}\ncheck small"),
     )
-    proof = prove(protocol, PATIENT, lambda _: None)
+    proof = prove(protocol, PATIENT)
     assert proof.proved
     assert "kept_from_v_of_offer" in proof.clauses
 
@@ -103,4 +103,4 @@ def test_search_sees_a_failure_that_sends_a_value_out_of_range(sent, is_safe):
     text = text.replace("on stored(", "on offer(b, v) from peer: send earlier(b - 1) to peer\non stored(")
     protocol = check(Source("changed.elect", text + "on earlier(b) from peer: pass\n"))[0]
     assert (make_search(protocol).find_invariant() is not None) == is_safe
-    assert not is_safe or prove(protocol, ProofOptions((3,), seconds=120.0), lambda _: None).proved
+    assert not is_safe or prove(protocol, ProofOptions((3,), seconds=120.0)).proved

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import searches
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
@@ -56,8 +57,8 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
 
     monkeypatch.setattr(searches, "InvariantSearch", lambda *_: SimpleNamespace(find_invariant=lambda: invariant))
     assumptions = resolve_assumptions(protocol, None, None)
-    attempts = Attempts(protocol, ProofOptions((3,)), assumptions, lambda _: None)
-    searches.Strategy(assumptions, effort=None).run(attempts)
+    attempts = Attempts(protocol, ProofOptions((3,)), assumptions)
+    searches.Search(assumptions, effort=None).attempt(attempts, DEFAULT_RUN)
     assert attempts.best is None
 
 

@@ -1,0 +1,183 @@
+"""The context of one command or API call: its deadline, cancellation, workers, checkpoint store and progress.
+
+A context is an immutable value that is passed explicitly, so calls in different threads share nothing. Stopping is
+cooperative: loops call `check`, and blocking work goes through `wait` or `call_native`.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+import time
+from collections.abc import Callable, Hashable
+from contextlib import ExitStack
+from dataclasses import dataclass, field, replace
+from threading import Event, Thread
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from oneleader.modelcheck.base.signals import intercept_interrupts
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
+from oneleader.spec.immutable import immutable
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
+
+T = TypeVar("T")
+
+POLL_INTERVAL_SECONDS = 0.02
+"""How often blocking work checks whether its run has stopped."""
+
+
+class OutOfTimeError(Exception):
+    """The deadline of a run has passed."""
+
+
+class RunCancelledError(KeyboardInterrupt):
+    """The caller has cancelled a run. That is the same request as Ctrl-C, so the same handlers serve both."""
+
+
+STOP_ERRORS = (OutOfTimeError, KeyboardInterrupt)
+"""The exceptions after which work may still return a partial result."""
+
+
+def _discard(_line: str) -> None:
+    pass
+
+
+@dataclass(eq=False)
+class Lookahead:
+    """The compilations and analyses that a run has started before it needs them. `cleanup` stops the compilers."""
+
+    cleanup: ExitStack
+    builds: dict[Hashable, Any] = field(default_factory=dict)
+    results: list[tuple[object, Any]] = field(default_factory=list)  # a list, because models are not hashable
+
+
+@immutable
+class RunContext:
+    """The resources of a run. By default it has all cores and no deadline, and it neither reports nor saves anything.
+
+    Attributes:
+        deadline: The value of `time.monotonic()` at which the run stops.
+        cancellation: An event that another thread sets to stop the run.
+        jobs: The number of worker processes or solver threads that may run at once.
+        is_on_cluster: Whether distributable work goes to the connected Ray cluster.
+        cache: The checkpoint store of `--resume`.
+        report: Receives one line of progress at a time.
+        max_optimization: The highest optimization level of the C compiler.
+        lookahead: The work that has been started early, or None if that is not allowed.
+    """
+
+    deadline: float = math.inf
+    cancellation: Event | None = None
+    jobs: int = os.cpu_count() or 1
+    is_on_cluster: bool = False
+    cache: ResultCache = NO_CACHE
+    report: Callable[[str], None] = _discard
+    max_optimization: str = "-O3"
+    lookahead: Lookahead | None = None
+
+    def __reduce__(self) -> tuple[Callable[[float, str], RunContext], tuple[float, str]]:
+        """Send only the limits to another process. The deadline becomes a duration, because clocks differ."""
+        return _restore_limits, (self.seconds_left, self.max_optimization)
+
+    # Derived contexts ------------------------------------------------------------------------------------------------
+
+    def until(self, deadline: float) -> RunContext:
+        """Return a context for a part of this run that also stops at `deadline`."""
+        return replace(self, deadline=min(self.deadline, deadline))
+
+    def within(self, seconds: float | None) -> RunContext:
+        """Return a context for a part of this run that also stops after `seconds`, unless that is None."""
+        return self if seconds is None else self.until(time.monotonic() + seconds)
+
+    def without_deadline(self) -> RunContext:
+        """Return a context for reporting a result that was found in time. It can still be cancelled."""
+        return replace(self, deadline=math.inf)
+
+    def labelled(self, label: str) -> RunContext:
+        """Return a context whose lines of progress start with `label`."""
+        return replace(self, report=lambda line: self.report(f"{label}: {line}"))
+
+    def quiet(self) -> RunContext:
+        """Return a context that reports no progress."""
+        return replace(self, report=_discard)
+
+    def limit_optimization(self, level: str) -> RunContext:
+        """Return a context that optimizes no harder than `level`, for one small search or hundreds of them."""
+        return replace(self, max_optimization=min(level, self.max_optimization))
+
+    # Stopping --------------------------------------------------------------------------------------------------------
+
+    @property
+    def seconds_left(self) -> float:
+        return self.deadline - time.monotonic()
+
+    @property
+    def is_expired(self) -> bool:
+        return time.monotonic() > self.deadline
+
+    @property
+    def is_cancelled(self) -> bool:
+        return self.cancellation is not None and self.cancellation.is_set()
+
+    @property
+    def poll_seconds(self) -> float | None:
+        """How long work may block without calling `check`, or None if only Ctrl-C can stop this run."""
+        return None if self.cancellation is None and self.deadline == math.inf else POLL_INTERVAL_SECONDS
+
+    def check(self) -> None:
+        """Raise RunCancelledError or OutOfTimeError if the run has to stop."""
+        if self.is_cancelled:
+            raise RunCancelledError
+        if self.is_expired:
+            raise OutOfTimeError
+
+    def wait(self, future: Future[T]) -> T:
+        """Return the result of a future, or raise like `check`. The owner of its worker must then end the work."""
+        from concurrent.futures import wait  # It is slow to import, and most checks start no worker.
+
+        self.check()
+        while not wait([future], self.poll_seconds).done:
+            self.check()
+        return future.result()
+
+    def call_native(self, call: Callable[[], T], cancel: Callable[[], None], poll: Callable[[], None]) -> T:
+        """Run a long native call in another thread, and call `cancel` on Ctrl-C or when this run has to stop.
+
+        The call has always returned when this does, so its memory can then be freed. Meanwhile, `poll` is called
+        periodically.
+        """
+        results: list[T] = []
+        errors: list[Exception] = []
+        ended = Event()
+
+        def work() -> None:
+            try:
+                results.append(call())
+            except Exception as error:
+                errors.append(error)
+            finally:
+                ended.set()
+
+        with intercept_interrupts(cancel):
+            Thread(target=work, daemon=True).start()
+            try:
+                while not ended.wait(POLL_INTERVAL_SECONDS):
+                    if self.is_cancelled or self.is_expired:
+                        cancel()
+                    poll()
+            finally:
+                if not ended.is_set():
+                    cancel()
+                ended.wait()
+        if errors:
+            raise errors[0]
+        return results[0]
+
+
+DEFAULT_RUN = RunContext()
+
+
+def _restore_limits(seconds_left: float, max_optimization: str) -> RunContext:
+    return RunContext(max_optimization=max_optimization).within(seconds_left)

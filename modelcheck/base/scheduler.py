@@ -1,0 +1,68 @@
+"""Run named strategies in order until one of them has a result.
+
+The tables of strategies are in `modelcheck.search.checks` and `modelcheck.proof.prove`.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterable
+from enum import Enum, auto
+from typing import Generic, TypeVar
+
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.spec.immutable import immutable
+
+TaskT = TypeVar("TaskT")
+ResultT = TypeVar("ResultT")
+
+
+class Reason(Enum):
+    """Why a strategy has no result."""
+
+    NOT_APPLICABLE = auto()
+    INCONCLUSIVE = auto()
+    """It finished without deciding the task. It may have recorded something in the task for later strategies."""
+    OUT_OF_TIME = auto()
+
+
+@immutable
+class Strategy(Generic[TaskT, ResultT]):
+    """One way to decide a task.
+
+    Attributes:
+        name: What the strategy tries. It is reported as progress when the attempt starts.
+        attempt: Returns the result, or the reason why there is none. It may raise OutOfTimeError instead.
+        applies: Returns whether the strategy is worth trying now.
+        deadline: Returns the value of `time.monotonic()` at which the attempt is abandoned or not started.
+    """
+
+    name: str
+    attempt: Callable[[TaskT, RunContext], ResultT | Reason]
+    applies: Callable[[TaskT], bool] = lambda _: True
+    deadline: Callable[[TaskT], float] = lambda _: math.inf
+
+
+def run_strategies(strategies: Iterable[Strategy[TaskT, ResultT]], task: TaskT, run: RunContext) -> ResultT | Reason:
+    """Return the first result, or else the reason of the last strategy that applied.
+
+    If a strategy passes its own deadline, the next one starts. If it passes that of `run`, no other starts. Ctrl-C and
+    cancellation propagate as exceptions.
+    """
+    reason = Reason.NOT_APPLICABLE
+    for strategy in strategies:
+        if not strategy.applies(task):
+            continue
+        if time.monotonic() > (deadline := strategy.deadline(task)):
+            reason = Reason.OUT_OF_TIME
+            continue
+        run.report(strategy.name)
+        try:
+            outcome = strategy.attempt(task, run.until(deadline))
+        except OutOfTimeError:
+            outcome = Reason.OUT_OF_TIME
+        if not isinstance(outcome, Reason) or (outcome is Reason.OUT_OF_TIME and run.is_expired):
+            return outcome
+        reason = outcome
+    return reason

@@ -1,0 +1,72 @@
+"""Let a command clean up after SIGTERM, and protect critical sections from that signal and from Ctrl-C.
+
+Time limits and cancellation do not use signals; see `modelcheck.base.run`.
+"""
+
+from __future__ import annotations
+
+import signal
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from threading import current_thread, main_thread
+from typing import NoReturn
+
+
+class TerminatedError(BaseException):
+    """The process received SIGTERM within `unwind_on_sigterm`."""
+
+
+def _raise_terminated(*_: object) -> NoReturn:
+    # `timeout` signals the process and then its group. The second signal must not interrupt the cleanup.
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    raise TerminatedError
+
+
+@contextmanager
+def unwind_on_sigterm() -> Iterator[None]:
+    """Make SIGTERM leave all `with` blocks before it ends the process. Only a program's entry point may use this."""
+    if current_thread() is not main_thread() or signal.getsignal(signal.SIGTERM) is not signal.SIG_DFL:
+        yield
+        return
+    signal.signal(signal.SIGTERM, _raise_terminated)
+    try:
+        yield
+    finally:
+        if signal.signal(signal.SIGTERM, signal.SIG_DFL) is not _raise_terminated:
+            signal.raise_signal(signal.SIGTERM)
+
+
+@contextmanager
+def intercept_interrupts(on_interrupt: Callable[[], None]) -> Iterator[None]:
+    """Make Ctrl-C and SIGTERM call `on_interrupt` in the block instead of raising. SIGTERM raises after the block.
+
+    The handlers of an embedding program are left alone. If blocks are nested, the outermost one decides.
+    """
+    raising = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: _raise_terminated}
+    is_main = current_thread() is main_thread()
+    replaced = [number for number, handler in raising.items() if is_main and signal.getsignal(number) is handler]
+    received: set[int] = set()
+
+    def handle(number: int, _: object) -> None:
+        received.add(number)
+        on_interrupt()
+
+    try:
+        for number in replaced:
+            signal.signal(number, handle)
+        yield
+    finally:
+        for number in reversed(replaced):
+            signal.signal(number, raising[number])
+        if signal.SIGTERM in received:
+            _raise_terminated()
+
+
+@contextmanager
+def defer_interrupts() -> Iterator[None]:
+    """Postpone Ctrl-C and SIGTERM until the end of the block."""
+    interrupts: list[None] = []
+    with intercept_interrupts(lambda: interrupts.append(None)):
+        yield
+    if interrupts:
+        raise KeyboardInterrupt

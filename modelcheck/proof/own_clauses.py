@@ -1,0 +1,171 @@
+"""Prove a spec without a search: from its own clauses, or from an invariant that is already stored."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+from typing import Any
+
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.base.scheduler import Reason
+from oneleader.modelcheck.proof.attempts import (
+    TRIAL_SECONDS,
+    Attempts,
+    ProofOptions,
+    count_proved_sizes,
+    discharge_sizes,
+    is_best_possible,
+    list_unfinished_sizes,
+    make_proof,
+    make_setting,
+)
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
+from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.inference.printing.declarations import (
+    ClauseDeclaration,
+)
+from oneleader.modelcheck.proof.inferred_clauses import append_clauses
+from oneleader.modelcheck.proof.open_obligations import (
+    guess_inductive,
+    list_open_obligations,
+    only_implications_fail,
+)
+from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.scope import (
+    resolve_assumptions,
+)
+from oneleader.modelcheck.proof.size_problem import SizeProof, is_hopeless
+from oneleader.modelcheck.proof.statements import (
+    describe_claims_under,
+    extract_claim_names,
+)
+from oneleader.modelcheck.proof.stored_invariants import is_unedited_template, list_stored_invariants
+from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
+from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
+
+FALLBACK_SECONDS = 0.7
+"""The minimum time for trying the spec's own clauses after the search has run out of time."""
+
+
+def prove_from_stored(
+    protocol: Protocol,
+    options: ProofOptions,
+    run: RunContext = DEFAULT_RUN,
+    previous: tuple[ClauseDeclaration, ...] = (),
+    on_partial: Callable[[Proof], None] = lambda _: None,
+) -> Proof | None:
+    """Return a proof from the `previous` invariant or that of a built-in spec, or None if none is sufficient.
+
+    `on_partial` receives each proof that leaves a size open. Raises MissingSolverError.
+    """
+    assumptions = resolve_assumptions(protocol, options.network, options.faults)
+    has_clauses = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
+    if has_clauses or protocol.timed or any(group_by_excluded_faults(protocol, assumptions.faults)):
+        return None
+    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
+    candidates = chain([("the previous proof", previous)] if previous else [], built_in)
+    # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
+    is_first_inductive = not previous and is_unedited_template(protocol)
+    is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
+    for index, (origin, clauses) in enumerate(candidates):
+        attempts = Attempts(append_clauses(protocol, clauses), options, assumptions)
+        run.report(f"checking whether the invariant saved from {origin} is inductive")
+        if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
+            proof = replace(prove_with_own_clauses(attempts, run), original=protocol, found=clauses)
+            if is_best_possible(proof):
+                return proof
+            on_partial(proof)
+    return None
+
+
+def prove_with_own_clauses(attempts: Attempts, run: RunContext) -> Proof:
+    """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply."""
+    protocol, assumptions = attempts.protocol, attempts.assumptions
+    clauses = _list_own_clauses(attempts)
+    sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run)
+    if only_implications_fail(sizes) and (obligations := list_open_obligations(sizes)):
+        # These properties are not implied by the spec's clauses, but may be inductive together with them.
+        properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]
+        run.report(f"adding {', '.join(properties)} to the invariant")
+        clauses += tuple(properties)
+        sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run)
+    return make_proof(protocol, clauses, sizes, assumptions)
+
+
+def stop_if_hopeless(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Return a quick attempt that shows the problem if no invariant could help with any size."""
+    options = attempts.options
+    settings = (make_setting(attempts.protocol, size, attempts.assumptions) for size in options.sizes)
+    clauses = _list_own_clauses(attempts)
+    if not all(is_hopeless(setting, clauses, TRIAL_SECONDS, run) for setting in settings):
+        return Reason.INCONCLUSIVE
+    return prove_with_own_clauses(_change_options(attempts, seconds=min(options.seconds, TRIAL_SECONDS)), run)
+
+
+def has_own_invariant(attempts: Attempts) -> bool:
+    properties = make_setting(attempts.protocol, FIRST_SIZE, attempts.assumptions).protocol.properties
+    return bool(attempts.known) or any(claim.kind is PropertyKind.INVARIANT for claim in properties)
+
+
+def try_own_invariant(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Return the proof from the spec's own clauses if no search could improve on it."""
+    if not _are_own_clauses_inductive(attempts, run):
+        return Reason.INCONCLUSIVE
+    run.report("the given clauses are inductive at a small size; trying the requested sizes")
+    attempts.own = prove_with_own_clauses(attempts, run)
+    return attempts.own if is_best_possible(attempts.own) else Reason.INCONCLUSIVE
+
+
+def recover_from_timeout(attempts: Attempts, run: RunContext) -> Proof:
+    """Return the best partial proof once the search has run out of time, without starting any long work."""
+    protocol, options, assumptions = attempts.protocol, attempts.options, attempts.assumptions
+    # An inferred invariant that fails in one step tells the user more than the spec's own clauses would.
+    inferred = filter(None, (attempts.best, attempts.unfinished))
+    informative = [proof for proof in inferred if any(size.proved or _is_refuted(size) for size in proof.sizes)]
+    if best := max(filter(None, (*informative, attempts.own)), key=count_proved_sizes, default=None):
+        return replace(best, was_out_of_time=True)
+    sizes = list_unfinished_sizes(protocol, options, assumptions)
+    unproved = tuple(extract_claim_names(describe_claims_under(protocol, assumptions)))
+    proof = replace(make_proof(protocol, (), sizes, assumptions), unproved=unproved)
+    run = run.until(options.search_deadline + max(FALLBACK_SECONDS, options.overtime_seconds))
+    with suppress(OutOfTimeError):
+        # One fixed size shows where the clauses fail, and takes a fraction of the time.
+        smallest = min(options.sizes, key=lambda size: size or math.inf)
+        trial = prove_with_own_clauses(_change_options(attempts, sizes=(smallest,)), run)
+        proof = replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in sizes))
+        if len(sizes) > 1 and not _is_refuted(trial.sizes[0]):
+            proof = prove_with_own_clauses(attempts, run)
+    return replace(proof, was_out_of_time=True)
+
+
+def _change_options(attempts: Attempts, **changes: Any) -> Attempts:
+    return replace(attempts, options=replace(attempts.options, **changes))
+
+
+def _is_refuted(size: SizeProof) -> bool:
+    return any(obligation.answer == "sat" for obligation in size.answers)
+
+
+def _are_own_clauses_inductive(attempts: Attempts, run: RunContext) -> bool:
+    """Check quickly whether the spec's own clauses are inductive at a small size."""
+    protocol, assumptions = attempts.protocol, attempts.assumptions
+    trial = replace(attempts.options, sizes=(FIRST_SIZE,), seconds=min(attempts.options.seconds, 1.0))
+    clauses = _list_own_clauses(attempts)
+    guess = guess_inductive(make_setting(protocol, FIRST_SIZE, assumptions), clauses, trial.seconds, run)
+    if guess is not None:
+        return guess
+    return only_implications_fail(discharge_sizes(protocol, clauses, trial, assumptions, run.quiet()))
+
+
+def _list_own_clauses(attempts: Attempts) -> tuple[str, ...]:
+    """Return the names of the spec's own clauses that apply under the active faults.
+
+    Any `known` clauses replace those that are stated under all faults.
+    """
+    known = attempts.known
+    setting = make_setting(attempts.protocol, None, attempts.assumptions)
+    names = [claim.name for claim in setting.protocol.properties if claim.kind in IN_EVERY_STATE]
+    return (*known, *(name for name in names if name not in known and (not known or setting.is_goal(name))))

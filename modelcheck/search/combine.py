@@ -1,0 +1,79 @@
+"""Combine the explorations of a check into its verdict. Coverage over all of them detects a vacuous check."""
+
+from __future__ import annotations
+
+from oneleader.modelcheck.base.outcome import Status, bound_omission_probability, describe_probability
+from oneleader.modelcheck.search.answers import describe_exhaustive_search
+from oneleader.modelcheck.search.exploration import report_unstarted
+from oneleader.modelcheck.search.models import describe_sizes
+from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.protocol import (
+    Check,
+    PropertyKind,
+    Protocol,
+)
+
+REACHABLE = PropertyKind.REACHABLE.value
+
+
+def build_verdict(protocol: Protocol, check: Check, models: list[Model], explorations: list[Exploration]) -> Verdict:
+    """Return the verdict of a check that has explored the first of its `models`, and skipped any others."""
+    skipped_models = tuple(models[len(explorations) :])
+    coverage = _compute_coverage(
+        protocol, [exploration for exploration in explorations if not exploration.model.for_proofs]
+    )
+    answer, reason = combine_answers(explorations, coverage)
+    reported_names = {result.name for exploration in explorations for result in exploration.properties}
+    skipped_results = (result for model in skipped_models for result in report_unstarted(model).properties)
+    undecided = {result.name: result for result in skipped_results if result.name not in reported_names}
+    return Verdict(
+        protocol=protocol,
+        check=check.name,
+        explorations=tuple(explorations),
+        coverage=coverage,
+        skipped=tuple(map(describe_sizes, skipped_models)),
+        answer=answer,
+        reason=reason,
+        undecided=tuple(undecided.values()),
+        skipped_models=skipped_models,
+    )
+
+
+def _compute_coverage(protocol: Protocol, explorations: list[Exploration]) -> Coverage:
+    outcomes = [exploration.outcome for exploration in explorations if exploration.outcome is not None]
+    taken = frozenset(point for outcome in outcomes for point in outcome.covered)
+    expected = [(number, point) for number, point in enumerate(protocol.points) if not point.unreachable]
+    complete = bool(outcomes) and all(outcome.status is Status.EXHAUSTED for outcome in outcomes)
+    complete = complete and len(outcomes) == len(explorations)
+    witnessed = {hit.checked.name for outcome in outcomes for hit in outcome.witnesses}
+    reachable = list(dict.fromkeys(p.name for e in explorations for p in e.properties if p.kind == REACHABLE))
+    missing = tuple((point.label, point.span.line) for number, point in expected if number not in taken)
+    return Coverage(
+        taken=sum(number in taken for number, _ in expected),
+        total=len(expected),
+        missing=missing if complete else (),
+        unwitnessed=tuple(name for name in reachable if name not in witnessed) if complete else (),
+        complete=complete,
+        not_yet=missing if any(outcome.sampled is not None for outcome in outcomes) else (),
+    )
+
+
+def combine_answers(explorations: list[Exploration], coverage: Coverage) -> tuple[Answer, str]:
+    """Return the worst answer of all explorations, with its reason. A vacuous check counts as violated."""
+    for answer in (Answer.VIOLATED, Answer.UNKNOWN):
+        for exploration in explorations:
+            if exploration.answer is answer and not (answer is Answer.UNKNOWN and exploration.model.for_proofs):
+                return answer, f"{describe_sizes(exploration.model)}: {exploration.reason}"
+    outcomes = [item.outcome for item in explorations if item.outcome is not None]
+    if coverage.missing or coverage.unwitnessed:
+        chance = bound_omission_probability(outcomes)
+        caveat = "" if chance is None else f", unless hash compaction missed it: {describe_probability(chance)}"
+        return (
+            Answer.VIOLATED,
+            f"vacuous: a handler, branch or `reachable` property is never reached within the bounds{caveat}",
+        )
+    reason = describe_exhaustive_search(outcomes)
+    if any(item.answer is Answer.UNKNOWN for item in explorations):
+        reason += ", but the search for the proof-only invariants is incomplete"
+    return Answer.HOLDS, reason

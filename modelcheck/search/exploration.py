@@ -1,0 +1,237 @@
+"""Search one model, first for its safety properties and then for its liveness properties."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+
+from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
+from oneleader.modelcheck.base.memory import get_default_memory_limit
+from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status, Watch
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheEntry
+from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness, liveness_properties
+from oneleader.modelcheck.search import no_compiler
+from oneleader.modelcheck.search.answers import decide_exploration, describe_stop, iter_property_results, with_futures
+from oneleader.modelcheck.search.engines import Engine, EngineKind, prepare_engine
+from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.sampling import prepare_sampling_engine
+from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.semantics.initial_states import bounds_of_given
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, CheckedProperty, find_disjoint_quorums
+from oneleader.modelcheck.semantics.reference import take_initial_step
+from oneleader.modelcheck.traces.explain import explain, explain_failure, explain_standard
+from oneleader.modelcheck.traces.trace import Trace, Violation
+from oneleader.spec.protocol import PropertyKind
+
+SearchResult = tuple[Outcome, Trace | None, tuple[str, ...]]
+"""The outcome of a search, the trace of its first violation, and its remarks."""
+RemarkCallback = Callable[[str], None]
+"""A callback that receives each remark about the chosen engine before the search starts."""
+
+
+def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> Exploration:
+    """Search a model for a violation of its safety properties. Its liveness properties are left undecided.
+
+    A search that is stopped returns what it has explored. Its preparation raises like `options.run.check` instead.
+    """
+    run = options.run
+    disjoint = find_disjoint_quorums(model) if model.only is None or QUORUMS_INTERSECT in model.only else None
+    state_limit = no_compiler.compute_state_limit(options.python_states)
+    if options.sampling is None:
+        engine = prepare_engine(
+            model,
+            options.choice,
+            options.limits.seconds,
+            options.checkpoint_directory,
+            options.distribution,
+            state_limit=state_limit,
+            run=run,
+        )
+    else:
+        engine = prepare_sampling_engine(model, options.choice, options.sampling, run)
+    for remark in engine.remarks:
+        on_remark(remark)
+    outcome, trace, remarks = _run_search(model, engine, options)
+    outcome = replace(outcome, reached=outcome.reached | bounds_of_given(model.protocol, model.caps))
+    hit = next(iter(outcome.violations), None)
+    if hit is not None and trace is not None:
+        trace = replace(trace, violation=_explain_violation(trace, hit.checked))
+    answer, reason = decide_exploration(model, outcome, hit, trace, disjoint is not None, run)
+    python_limit = None
+    if engine.is_limited and answer is not Answer.VIOLATED:
+        python_limit = no_compiler.find_reached_limit(model, outcome, state_limit)
+    return Exploration(
+        model=model,
+        engine=engine.name,
+        threads=options.limits.threads if engine.name == "native" else 1,
+        symmetric=engine.symmetric,
+        symmetry=engine.symmetry,
+        reductions=engine.reductions + (() if outcome.reduced_after is None else (PARTIAL_ORDER,)),
+        outcome=outcome,
+        answer=answer if python_limit is None else Answer.UNKNOWN,
+        reason=reason if python_limit is None else no_compiler.describe_limit(python_limit),
+        properties=tuple(iter_property_results(model, outcome, disjoint is not None, ())),
+        trace=trace,
+        remarks=(*engine.remarks, *remarks, *_quorum_remark(model, disjoint), *_invariant_remark(model, hit)),
+        python_limit=python_limit,
+    )
+
+
+def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:
+    """Run the safety search. Its own checkpoint ends with it, so the result is saved if liveness checks follow."""
+    is_saved = options.checkpoint_directory is not None and bool(liveness_properties(model))
+    key = "safety search", model, options.choice, options.limits.max_depth
+    entry = CacheEntry[SearchResult](options.run.cache if is_saved else NO_CACHE, key)
+    if entry.found:
+        return entry.found[0]
+    with engine.search(_limit_memory(options.limits) if options.distribution is None else options.limits) as search:
+        outcome = search.run(watch_search(options.run))
+        trace = search.trace(outcome.violations[0]) if outcome.violations else None
+    if outcome.status is Status.EXHAUSTED:
+        entry.save((outcome, trace, search.remarks))
+    return outcome, trace, (*search.resume_remarks, *search.remarks)
+
+
+def search_liveness(safety: Exploration, options: Options, later_models: Sequence[Model]) -> Exploration:
+    """Add the liveness results to an exploration whose safety properties hold.
+
+    The `later_models` may be compiled in the background meanwhile.
+    """
+    model, outcome, run = safety.model, safety.outcome, options.run
+    assert outcome is not None
+    remarks: list[str] = []
+    directory = options.checkpoint_directory
+    # A proof assumes the safety properties, which hash compaction verifies only with high probability.
+    prover = options.recovery_prover if options.choice.fingerprints is None else None
+    liveness = tuple(
+        check_liveness(
+            model,
+            _limit_memory(options.limits),
+            options.choice.reductions,
+            native=options.choice.engine is not EngineKind.PYTHON,
+            keeping=None if directory is None else CheckpointSettings(directory, remarks.append),
+            watch=watch_search(run),
+            before=partial(_precompile, model, outcome, later_models, options) if safety.engine == "native" else None,
+            prover=None if prover is None else partial(prover, run=run.quiet()),
+            is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
+            has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
+        )
+    )
+    answer, reason = with_futures(liveness, safety.answer, safety.reason, options.distribution is not None, run)
+    return replace(
+        safety,
+        answer=answer,
+        reason=reason,
+        properties=tuple(iter_property_results(model, outcome, False, liveness)),
+        trace=next((result.trace for result in liveness if result.is_violated), None),
+        remarks=(*safety.remarks, *remarks),
+        liveness=liveness,
+    )
+
+
+def _limit_memory(limits: Limits) -> Limits:
+    return replace(limits, memory_bytes=limits.memory_bytes or get_default_memory_limit())
+
+
+def _precompile(model: Model, outcome: Outcome, later_models: Sequence[Model], options: Options) -> None:
+    """Compile ahead if the options allow it. This follows the safety search, so that a violation is not delayed."""
+    # A compiler would take time from a search with a time limit, and a checkpoint may make it unnecessary.
+    if options.limits.seconds or options.checkpoint_directory is not None or options.run.cache.is_active:
+        return
+    if options.distribution is None and options.choice.fingerprints is None:
+        precompile_ahead(model, outcome, later_models, options.choice, options.run)
+
+
+def watch_search(run: RunContext) -> Watch:
+    """Return a callback that reports the progress of a search as one line."""
+    first: tuple[float, int] | None = None  # the first time and number of states of the current search
+
+    def watch(search: Progress) -> None:
+        nonlocal first
+        now = time.monotonic()
+        if first is None or search.states < first[1]:
+            first = now, search.states
+        if search.about:
+            position = f"{search.about}: {search.states:,} states"
+        else:
+            position = f"{search.states:,} states, frontier {search.frontier:,}, depth {search.depth}"
+            if now > first[0]:  # A rate needs two samples.
+                position += f", {(search.states - first[1]) / (now - first[0]):,.0f} states/s"
+        run.report(f"{position}, {search.bytes / 2**20:,.0f} MiB")
+
+    return watch
+
+
+def _explain_violation(trace: Trace, item: CheckedProperty) -> Violation:
+    """Explain which condition is false at the end of a trace, and for which processes."""
+    last = trace.steps[-1] if trace.steps else None
+    if last is not None and last.failure is not None:
+        return explain_failure(trace.model, last.failure)
+    if item.declared is None:
+        return explain_standard(trace.model, item.name, trace.states[-1])
+    if item.in_step:
+        return explain(trace.model, item.declared, trace.states[-2], trace.states[-1])
+    return explain(trace.model, item.declared, trace.states[-1])
+
+
+def _invariant_remark(model: Model, hit: Hit | None) -> tuple[str, ...]:
+    """Return a remark if the violated property is an `invariant`, because the safety properties may still hold."""
+    if hit is None or hit.checked.declared is None or hit.checked.declared.kind is not PropertyKind.INVARIANT:
+        return ()
+    safety_names = [
+        claim.name for claim in model.protocol.properties if claim.kind in (PropertyKind.SAFETY, PropertyKind.STEP)
+    ]
+    options = " ".join(f"--property {name}" for name in safety_names)
+    hint = f"; to check only those, pass {options}" if safety_names else ""
+    return (f"{hit.checked.name} is an `invariant`, a lemma for proofs, so the safety properties may still hold{hint}",)
+
+
+def _quorum_remark(model: Model, disjoint: tuple[str, frozenset[int], frozenset[int]] | None) -> Iterator[str]:
+    if disjoint is not None:
+        kind, first, second = disjoint
+        formatted = [", ".join(f"{kind}{number + 1}" for number in sorted(members)) for members in (first, second)]
+        yield f"two quorums of {model.size(kind)} {kind}s do not intersect: {{{formatted[0]}}} and {{{formatted[1]}}}"
+
+
+# Models without a search ---------------------------------------------------------------------------------------------
+
+
+def report_bad_initial_state(model: Model) -> Exploration | None:
+    """Return the exploration of a model whose initial step fails or exceeds a bound, or else None."""
+    start = take_initial_step(model)
+    if start.failure is not None:
+        reason = f"initialization fails: {start.failure.reason} (line {start.failure.span.line})"
+        return _report_no_search(model, Answer.VIOLATED, reason)
+    if start.beyond is not None:
+        return _report_no_search(model, Answer.UNKNOWN, f"the initial state exceeds the bound {start.beyond}")
+    return None
+
+
+def report_unstarted(model: Model, status: Status = Status.CANCELLED, run: RunContext = DEFAULT_RUN) -> Exploration:
+    """Return a placeholder for a model that was stopped before its search, so that earlier results are reported."""
+    outcome = Outcome(
+        status, states=0, steps=0, levels=(0,), hits=(), covered=frozenset(), reached=frozenset(), seconds=0.0, bytes=0
+    )
+    placeholder = _report_no_search(model, Answer.UNKNOWN, f"{describe_stop(status, run)} before the search")
+    return replace(placeholder, outcome=outcome, properties=tuple(iter_property_results(model, outcome, False, ())))
+
+
+def _report_no_search(model: Model, answer: Answer, reason: str) -> Exploration:
+    return Exploration(
+        model=model,
+        engine="none",
+        threads=1,
+        symmetric=False,
+        symmetry="off: nothing was searched",
+        reductions=(),
+        outcome=None,
+        answer=answer,
+        reason=reason,
+        properties=(),
+        trace=None,
+    )

@@ -1,0 +1,170 @@
+"""Plan a check: build and describe the model of each of its configurations."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from oneleader.modelcheck.analysis.dead_messages import observes_network
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
+from oneleader.modelcheck.liveness import bounded_response_model
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.founders import assign_founders, expand_founder_choices, kind_of
+from oneleader.spec.names import STANDARD_PROPERTIES
+from oneleader.spec.protocol import Check, ProcessKind, Property, PropertyKind, Protocol, Row
+from oneleader.spec.show import show_value
+from oneleader.spec.size_limits import check_loop_cost
+
+DEFAULT_CHANNEL = 2
+"""The default link capacity in messages. It does not apply to a monotonic message set."""
+
+
+def build_model(
+    protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options, claims: frozenset[str] | None = None
+) -> Model:
+    """Build the model for one size under a row's bounds, with the properties in `claims` (by default all).
+
+    Raises:
+        SpecError: A `nat` has no bound, or there are too many processes.
+    """
+    if problems := tuple(check_loop_cost(protocol, max(sizes))):
+        raise SpecError(protocol.source, problems)
+    network = options.network or row.network_of(protocol.network)
+    faults = protocol.faults if options.faults is None else options.faults
+    protocol = assign_founders(protocol, sizes, row.founders)
+    fair = protocol if options.fairness is None else replace(protocol, fairness=options.fairness)
+    if options.timing is not None:
+        fair = replace(fair, timing=options.timing)
+    timed = with_time(fair, network, faults)  # Clock ranges must not depend on which properties are selected.
+    properties = tuple(claim for claim in timed.properties if claims is None or claim.name in claims)
+    model_caps = compute_caps(protocol, sizes, row.bounds)
+    return Model(
+        replace(timed, properties=properties),
+        sizes,
+        model_caps,
+        network,
+        faults,
+        row.channel or DEFAULT_CHANNEL,
+        only=options.only,
+        given=enumerate_given_values(protocol, sizes, model_caps)[0],
+    )
+
+
+def build_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
+    """Return the models of a check, in order.
+
+    There is one model for each combination of row, size, initial members, `given` constants, and set of faults that
+    some property excludes with `without`.
+
+    Raises:
+        SpecError: A model cannot be built, for example because a `nat` has no bound.
+    """
+    selected = options.only
+    models = []
+    for row in check.rows:
+        # Faults from the command line also override the row's `without` clause.
+        faults = tuple(f for f in protocol.faults if f.kind not in row.without)
+        faults = faults if options.faults is None else options.faults
+        for sizes, founded_row in (
+            (row_sizes, variant)
+            for row_sizes in row.sizes
+            for variant in expand_founder_choices(protocol, row, row_sizes)
+        ):
+            for without, claims in group_by_excluded_faults(protocol, faults).items():
+                active_faults = tuple(fault for fault in faults if fault.kind not in without)
+                stated = frozenset(claim.name for claim in claims)
+                names = stated if without else stated | set(STANDARD_PROPERTIES)
+                if selected is not None and not names & selected:
+                    continue
+                if not without:
+                    only = selected
+                elif selected is None:
+                    only = names
+                else:
+                    only = names & selected
+                model = build_model(
+                    protocol, founded_row, sizes, replace(options, faults=active_faults, only=only), stated
+                )
+                models += [
+                    replace(model, given=given) for given in enumerate_given_values(model.protocol, sizes, model.caps)
+                ]
+    for model in models:
+        if problems := tuple(
+            bounded_response_model.find_unsupported_properties(protocol, model.network, _select_properties(model))
+        ):
+            raise SpecError(protocol.source, problems)
+    return _restrict_stays_to_smallest(models)
+
+
+def _select_properties(model: Model) -> tuple[Property, ...]:
+    return tuple(claim for claim in model.protocol.properties if model.only is None or claim.name in model.only)
+
+
+def _restrict_stays_to_smallest(models: list[Model]) -> list[Model]:
+    """Keep `stays` properties only in the smallest models, because their graphs lack symmetry and grow steeply.
+
+    Models with one or two processes do not count as the smallest, because they have no process outside the quorum.
+    """
+    fewest = min((count for model in models if (count := sum(model.sizes)) > 2), default=2)
+    restricted = []
+    for model in models:
+        claims = model.protocol.properties
+        omitted = {claim.name for claim in claims if claim.kind is PropertyKind.STAYS and sum(model.sizes) > fewest}
+        if model.only is None or not model.only <= omitted:
+            properties = tuple(claim for claim in claims if claim.name not in omitted)
+            restricted.append(replace(model, protocol=replace(model.protocol, properties=properties)))
+    return restricted
+
+
+def split_proof_invariants(models: list[Model]) -> list[Model]:
+    """Move the invariants that read in-flight messages into separate models, which are checked last.
+
+    Such an `invariant` only supports a proof. Checking it prevents dead messages from being dropped, which can multiply
+    the number of states by fifty.
+    """
+    main_models: list[Model] = []
+    proof_models: list[Model] = []
+    for model in models:
+        claims = model.protocol.properties
+        proof_names = {
+            claim.name for claim in claims if claim.kind is PropertyKind.INVARIANT and observes_network((claim,))
+        }
+        if not proof_names or not model.network.is_growing_set:
+            main_models.append(model)
+            continue
+        others, own = ([claim for claim in claims if (claim.name in proof_names) is own] for own in (False, True))
+        main_models.append(replace(model, protocol=replace(model.protocol, properties=tuple(others))))
+        proof_protocol = replace(model.protocol, properties=tuple(own))
+        proof_models.append(replace(model, protocol=proof_protocol, only=frozenset(proof_names), for_proofs=True))
+    return main_models + proof_models
+
+
+def describe_sizes(model: Model) -> str:
+    """Describe the size of a model.
+
+    Examples: `3 nodes`; `2 clients, 1 service`; `3 nodes with id 1, 3, 2`; `5 nodes, 3 founders`.
+    """
+    parts = [
+        f"{size} {kind.name}{'' if size == 1 else 's'}{describe_given_constants(model, kind)}"
+        for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)
+    ]
+    founding = next(
+        (variable for kind in model.protocol.kinds for variable in kind.variables if variable.founders), None
+    )
+    if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding)):
+        kind = kind_of(founding)
+        names = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
+        parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({names})" * model.kinds[kind].ordered))
+    return ", ".join(parts)
+
+
+def describe_given_constants(model: Model, kind: ProcessKind) -> str:
+    parts = [
+        f"{variable} {', '.join(show_value(value, model.kinds[kind.name].variable(variable).type) for value in values)}"
+        for (kind_name, variable), values in model.given
+        if kind_name == kind.name
+    ]
+    return f" with {' and '.join(parts)}" if parts else ""
