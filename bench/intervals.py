@@ -17,6 +17,7 @@ from pathlib import Path
 
 from bench.tables import RESULTS, markdown_table, replace_block
 from oneleader.codegen.python.package import generate_package
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.spec.typecheck import load
 from oneleader.tools.tune.distributions import Exponential, Uniform
 from oneleader.tools.tune.importance_sampling import Windows, sample_windows
@@ -97,7 +98,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     for setting in SETTINGS:
         protocol, _ = load(SPECS / f"{setting.spec}.elect")
         files = {file.name: file.text for file in generate_package(protocol, "oneleader.runtime")}
-        with start_workers(protocol, files, options.jobs) as work:
+        with start_workers(protocol, files, RunContext(jobs=options.jobs)) as work:
             parts = [
                 part for part in run_tasks(work, [BatchTask(setting, seed) for seed in range(options.parts)]) if part
             ]

@@ -21,6 +21,7 @@ from bench.published_experiments import EXPERIMENTS, Line, Trials, generate_proc
 from bench.published_found import CurveResult, summarize_curve
 from bench.published_tables import shown
 from bench.tables import RESULTS, replace_block
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.tune.pool import run_tasks, start_workers
 
 COMMAND = "python -m bench.published"
@@ -32,7 +33,7 @@ def measure(part: float, jobs: int, say: Callable[[str], None]) -> list[CurveRes
     curves = []
     for ordered in (False, True):
         protocol, files = generate_processes(ordered=ordered)
-        with start_workers(protocol, files, jobs) as work:
+        with start_workers(protocol, files, RunContext(jobs=jobs)) as work:
             for experiment in EXPERIMENTS:
                 for line in experiment.lines:
                     if line.ordered != ordered:

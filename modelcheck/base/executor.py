@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from functools import partial
 from itertools import islice
 from multiprocessing import get_context, parent_process
 from multiprocessing.process import BaseProcess
 from threading import Thread
 from typing import Any, Literal, TypeVar
 
+from oneleader.modelcheck.base.ray_cluster import connect_to_cluster
+from oneleader.modelcheck.base.ray_executor import map_on_cluster
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import defer_interrupts
 
@@ -21,6 +25,12 @@ T = TypeVar("T")
 
 MAX_SCHEDULED_CALLS = 4096
 """How far `map` schedules ahead of its results. Scheduling a million calls at once would take a minute."""
+
+OpenWorker = Callable[[], AbstractContextManager[Callable[[Any], Any]]]
+"""Prepares a worker, and provides the function that it applies to each item."""
+
+_worker: list[tuple[Callable[[Any], Any], ExitStack]] = []
+"""In a worker process, its function and the resources of that function. It is empty in any other process."""
 
 
 class ProcessPool:
@@ -53,8 +63,7 @@ class ProcessPool:
 @contextmanager
 def process_pool(
     count: int,
-    initializer: Callable[..., None] | None = None,
-    arguments: tuple[object, ...] = (),
+    open_worker: OpenWorker | None = None,
     *,
     run: RunContext = DEFAULT_RUN,
     start_method: Literal["fork", "spawn"] = "fork",
@@ -66,14 +75,13 @@ def process_pool(
 
     Args:
         count: The number of workers.
-        initializer: Called with `arguments` in each worker when it starts.
-        arguments: The arguments of `initializer`.
+        open_worker: Called in each worker when it starts, to provide the function behind `call_worker`.
         run: The run that owns the workers.
         start_method: With `fork`, workers see everything that this process has computed before its first call.
         stop_signal: The signal for calls that are still running at the end. Pass SIGINT for calls that must clean up;
             they have to install a handler for it.
     """
-    executor = ProcessPoolExecutor(count, get_context(start_method), _start_worker, (initializer, arguments))
+    executor = ProcessPoolExecutor(count, get_context(start_method), _start_worker, (open_worker,))
     try:
         yield ProcessPool(executor, run)
     finally:
@@ -83,6 +91,26 @@ def process_pool(
                 os.kill(worker.pid, stop_signal)
         _close_result_writer(executor)
         executor.shutdown(cancel_futures=stop_signal != signal.SIGKILL)
+
+
+@contextmanager
+def open_workers(
+    open_worker: OpenWorker, run: RunContext, cluster: str | None = None
+) -> Iterator[Callable[[Iterable[Any]], Iterator[Any]]]:
+    """Provide a function that maps items to results in order, in `run.jobs` processes or on the Ray `cluster`.
+
+    `open_worker` must be picklable. A single local job runs in this process. Raises ClusterError.
+    """
+    if cluster is not None:
+        with connect_to_cluster(cluster, run.jobs):
+            yield map_on_cluster(_call_remote_worker, open_worker)
+    elif run.jobs == 1:
+        with open_worker() as work:
+            yield partial(map, work)
+    else:
+        start_method: Literal["fork", "spawn"] = "fork" if sys.platform == "linux" else "spawn"
+        with process_pool(run.jobs, open_worker, run=run, start_method=start_method) as pool:
+            yield partial(pool.map, call_worker)
 
 
 def _list_live_workers(executor: ProcessPoolExecutor) -> list[BaseProcess]:
@@ -98,12 +126,28 @@ def _close_result_writer(executor: ProcessPoolExecutor) -> None:
     results._writer.close()
 
 
-def _start_worker(initializer: Callable[..., None] | None, arguments: tuple[object, ...]) -> None:
+def _start_worker(open_worker: OpenWorker | None) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)  # An inherited handler would act for the parent.
     Thread(target=_exit_with_parent, daemon=True).start()
-    if initializer is not None:
-        initializer(*arguments)
+    if open_worker is not None:
+        _open_worker(open_worker)
+
+
+def _open_worker(open_worker: OpenWorker) -> None:
+    resources = ExitStack()
+    _worker[:] = [(resources.enter_context(open_worker()), resources)]
+
+
+def call_worker(item: object) -> Any:
+    """Apply the function of this worker process to an item."""
+    return _worker[0][0](item)
+
+
+def _call_remote_worker(open_worker: OpenWorker, item: object) -> Any:
+    if not _worker:  # A worker of Ray serves only one connection.
+        _open_worker(open_worker)
+    return call_worker(item)
 
 
 def _exit_with_parent() -> None:

@@ -6,63 +6,42 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager
 from itertools import islice
 from typing import Any, TypeVar
 
-from oneleader.modelcheck.base.ray_cluster import ClusterError, connect_to_cluster, summarize_exception
+from oneleader.modelcheck.base.ray_cluster import ClusterError, summarize_exception
 
 T = TypeVar("T")
 
 MAX_PENDING_TASKS = 10_000
 """The number of tasks that are submitted before their results are requested."""
 
-MapFunction = Callable[[Callable[[Any], Any], Iterable[Any]], Iterator[Any]]
-"""A function like `Pool.imap`."""
-Preparation = tuple[Callable[..., None], tuple[object, ...]]
 
-_is_prepared = False
-"""Whether this Ray worker has run the initializer. A worker serves only one connection."""
+def map_on_cluster(function: Callable[[Any, Any], T], shared: object) -> Callable[[Iterable[Any]], Iterator[T]]:
+    """Return a function that starts `function(shared, item)` for each item, and iterates over the results in order.
 
-
-def _run(preparation: Preparation, function: Callable[[Any], Any], item: object) -> Any:
-    global _is_prepared
-    if not _is_prepared:
-        preparation[0](*preparation[1])
-        _is_prepared = True
-    return function(item)
-
-
-@contextmanager
-def open_cluster_pool(
-    address: str, jobs: int, begin: Callable[..., None], arguments: tuple[object, ...]
-) -> Iterator[MapFunction]:
-    """Provide a function like `Pool.imap` that runs on a cluster. Raises ClusterError.
-
-    Each worker first calls `begin(*arguments)`. All cores of an existing cluster are used, or `jobs` cores of a local
-    one.
+    The `shared` value is sent to the connected cluster only once. The iterator raises ClusterError.
     """
-    with connect_to_cluster(address, jobs):
-        import ray
+    import ray
 
-        task = ray.remote(_run).options(num_cpus=1)
-        preparation = ray.put((begin, arguments))
+    task = ray.remote(_call).options(num_cpus=1)
+    reference = ray.put(shared)
 
-        def imap(function: Callable[[Any], Any], items: Iterable[Any]) -> Iterator[Any]:
-            unsubmitted = (task.remote(preparation, function, item) for item in items)
-            return results(deque(islice(unsubmitted, MAX_PENDING_TASKS)), unsubmitted)
+    def start(items: Iterable[Any]) -> Iterator[T]:
+        unsubmitted = (task.remote(function, reference, item) for item in items)
+        return iterate_results(deque(islice(unsubmitted, MAX_PENDING_TASKS)), unsubmitted)
 
-        def results(pending: deque[Any], unsubmitted: Iterator[Any]) -> Iterator[Any]:
-            try:
-                while pending:
-                    yield ray.get(pending.popleft())
-                    pending.extend(islice(unsubmitted, 1))
-            except ray.exceptions.RayTaskError as problem:
-                raise problem.cause from None
-            except (ray.exceptions.RayError, ConnectionError) as problem:
-                raise ClusterError(f"the cluster has failed: {summarize_exception(problem)}") from problem
+    def iterate_results(pending: deque[Any], unsubmitted: Iterator[Any]) -> Iterator[T]:
+        try:
+            while pending:
+                yield ray.get(pending.popleft())
+                pending.extend(islice(unsubmitted, 1))
+        except ray.exceptions.RayTaskError as problem:
+            raise problem.cause from None
+        except (ray.exceptions.RayError, ConnectionError) as problem:
+            raise ClusterError(f"the cluster has failed: {summarize_exception(problem)}") from problem
 
-        yield imap
+    return start
 
 
 def submit_to_cluster(function: Callable[..., T], *arguments: object) -> Future[T]:

@@ -12,19 +12,15 @@ from threading import current_thread, main_thread
 from typing import NoReturn
 
 
-class TerminatedError(BaseException):
-    """The process received SIGTERM within `unwind_on_sigterm`."""
-
-
 def _raise_terminated(*_: object) -> NoReturn:
     # `timeout` signals the process and then its group. The second signal must not interrupt the cleanup.
     signal.signal(signal.SIGTERM, lambda *_: None)
-    raise TerminatedError
+    raise SystemExit(128 + signal.SIGTERM)
 
 
 @contextmanager
 def unwind_on_sigterm() -> Iterator[None]:
-    """Make SIGTERM leave all `with` blocks before it ends the process. Only a program's entry point may use this."""
+    """Make SIGTERM raise SystemExit, so that the process cleans up. Only a program's entry point may use this."""
     if current_thread() is not main_thread() or signal.getsignal(signal.SIGTERM) is not signal.SIG_DFL:
         yield
         return
@@ -32,8 +28,8 @@ def unwind_on_sigterm() -> Iterator[None]:
     try:
         yield
     finally:
-        if signal.signal(signal.SIGTERM, signal.SIG_DFL) is not _raise_terminated:
-            signal.raise_signal(signal.SIGTERM)
+        if signal.getsignal(signal.SIGTERM) is _raise_terminated:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
 @contextmanager

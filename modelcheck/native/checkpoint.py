@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Callable
-from ctypes import c_char_p, c_double, c_uint64, c_void_p
 from pathlib import Path
 
 from oneleader.modelcheck.base.outcome import Limits, Outcome, Progress, Status
@@ -13,7 +12,7 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.emit import ModelSource
 from oneleader.modelcheck.native.engine import Explorer, NativeSearch, compile_model
-from oneleader.modelcheck.native.source import read_c_source
+from oneleader.modelcheck.native.source import declare_functions, read_c_source
 
 SUFFIX = ".search"
 HEADER = json.dumps({"format": "oneleader-search", "version": 1})
@@ -43,11 +42,7 @@ def to_be_kept(emitted: ModelSource) -> ModelSource:
 def compile_with_checkpoints(emitted: ModelSource, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile an explorer that supports checkpoints. Raises CompilerNotFoundError or CompilationError."""
     explorer = compile_model(to_be_kept(emitted), run=run)
-    library = explorer.core
-    library.search_kept_in.argtypes = [c_void_p, c_char_p, c_char_p, c_double]
-    library.search_kept_in.restype = None
-    library.search_keep.argtypes = [c_void_p]
-    library.search_read.argtypes = [c_void_p, c_char_p, c_uint64]
+    declare_functions(explorer.core, "checkpoint.c")
     return explorer
 
 

@@ -6,7 +6,7 @@ import ctypes
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
+from ctypes import byref, c_double, c_uint32, c_uint64, c_void_p
 from dataclasses import field
 from functools import partial
 from typing import Self
@@ -18,6 +18,7 @@ from oneleader.modelcheck.base.signals import intercept_interrupts
 from oneleader.modelcheck.native.build import OPTIMISED, build, load
 from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.packing import pack, unpack
+from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.tiers import Optimizer, load_tiered
 from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.immutable import immutable
@@ -120,34 +121,7 @@ def compile_tiered(
 
 
 def _bind(emitted: ModelSource, library: ctypes.CDLL, optimizer: Optimizer) -> Explorer:
-    """Declare the signatures of the search functions."""
-    words = POINTER(c_uint64)
-    library.search_new.argtypes = [POINTER(SearchOptions)]
-    library.search_new.restype = c_void_p
-    library.search_free.argtypes = [c_void_p]
-    library.search_free.restype = None
-    library.search_run.argtypes = [c_void_p]
-    library.search_cancel.argtypes = [c_void_p]
-    library.search_cancel.restype = None
-    library.search_progress.argtypes = [c_void_p, POINTER(_Progress)]
-    library.search_progress.restype = None
-    library.search_levels.argtypes = [c_void_p, words, c_uint32]
-    library.search_levels.restype = c_uint32
-    library.search_seconds.argtypes = [c_void_p]
-    library.search_seconds.restype = c_double
-    library.search_too_large.argtypes = []
-    library.search_bounds.argtypes = [c_void_p]
-    library.search_bounds.restype = c_uint64
-    library.search_covered.argtypes = [c_void_p, words]
-    library.search_covered.restype = None
-    library.search_hit.argtypes = [c_void_p, c_uint32, POINTER(c_uint32), words]
-    library.search_states.argtypes = [c_void_p, words, c_uint64]
-    library.search_states.restype = c_uint64
-    library.search_canonical.argtypes = [words, words]
-    library.search_canonical.restype = None
-    library.search_successors.argtypes = [words, words, POINTER(c_uint32), c_uint64]
-    library.search_successors.restype = c_uint64
-    library.search_trace.argtypes = [c_void_p, words, c_uint32, words]
+    declare_functions(library, "search.c")
     return Explorer(emitted, library, optimizer)
 
 

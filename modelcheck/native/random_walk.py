@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable
-from ctypes import POINTER, byref, c_double, c_uint32, c_uint64, c_void_p
+from ctypes import byref, c_double, c_uint32, c_uint64, c_void_p
 from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import Reductions
@@ -14,7 +14,7 @@ from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, Words, compile_model, run_cancellable
 from oneleader.modelcheck.native.features import emit_features
-from oneleader.modelcheck.native.source import read_c_source
+from oneleader.modelcheck.native.source import declare_functions, read_c_source
 from oneleader.modelcheck.native.trace_reconstruction import without_loops
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
@@ -50,19 +50,7 @@ def compile_walker(model: Model, reductions: Reductions, run: RunContext = DEFAU
     emitted = emit(model, reductions)
     extended = emitted.extend(emit_features(emitted.layout), read_c_source("swarm_weights.c"), read_c_source("walk.c"))
     explorer = compile_model(extended, QUICKLY_COMPILED, run)
-    library = explorer.core
-    library.walks_new.argtypes = [POINTER(_Options)]
-    library.walks_new.restype = c_void_p
-    for name in ("walks_free", "walks_cancel"):
-        getattr(library, name).argtypes = [c_void_p]
-        getattr(library, name).restype = None
-    library.walks_run.argtypes = [c_void_p]
-    library.walks_seconds.argtypes = [c_void_p]
-    library.walks_seconds.restype = c_double
-    library.walks_witnessed.argtypes = [c_void_p, c_uint32]
-    for name in ("walks_figures", "walks_levels", "walks_way"):
-        getattr(library, name).argtypes = [c_void_p, c_void_p]
-        getattr(library, name).restype = None
+    declare_functions(explorer.core, "walk.c")
     return explorer
 
 

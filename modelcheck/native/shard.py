@@ -10,15 +10,15 @@ import errno
 import os
 import tempfile
 from contextlib import ExitStack
-from ctypes import POINTER, byref, c_double, c_int, c_uint32, c_uint64, c_void_p
+from ctypes import byref, c_int, c_uint32, c_uint64, c_void_p
 from pathlib import Path
 from threading import Lock
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from oneleader.modelcheck.native.build import build, load
 from oneleader.modelcheck.native.emit import ModelSource
 from oneleader.modelcheck.native.engine import NumberOverflowError, Words
-from oneleader.modelcheck.native.source import read_c_source
+from oneleader.modelcheck.native.source import declare_functions, read_c_source
 from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:
@@ -67,31 +67,6 @@ def add_sharding(emitted: ModelSource) -> ModelSource:
     return emitted.extend(read_c_source("shard.c"))
 
 
-def _load_library(text: str) -> ctypes.CDLL:
-    library = load(build(text))
-    words = POINTER(c_uint64)
-    library.part_new.argtypes = [POINTER(_Options), POINTER(c_int), words]
-    library.part_new.restype = c_void_p
-    arguments: dict[str, list[type[Any]]] = {
-        "free": [],
-        "cancel": [],
-        "load": [],
-        "initial": [],
-        "restore": [c_void_p, c_uint64],
-        "take": [c_void_p, c_uint64],
-        "level": [words, words],
-        "expand": [c_double, c_uint64],
-        "outbox": [c_uint32, c_void_p],
-        "settle": [c_int],
-        "before": [words, words],
-        "figures": [POINTER(_Figures), words, words],
-    }
-    for name, argtypes in arguments.items():
-        getattr(library, f"part_{name}").argtypes = [c_void_p, *argtypes]
-    library.part_outbox.restype = c_uint64
-    return library
-
-
 def _check_errno(error: int) -> None:
     if error == errno.ENOMEM:
         raise MemoryError
@@ -118,7 +93,8 @@ class Shard:
     """
 
     def __init__(self, text: str, number: int, parts: int, threads: int, folder: Path) -> None:
-        self._core = _load_library(text)
+        self._core = load(build(text))
+        declare_functions(self._core, "shard.c")
         sizes = (c_uint32 * 4)()
         self._core.search_sizes(sizes)
         self._words, self._properties, self._covers, _ = sizes

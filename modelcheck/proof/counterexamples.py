@@ -255,7 +255,7 @@ def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> Proo
         setting = replace(part, protocol=proof.original).setting(size)
         only = frozenset(claim.name for claim in list_state_goals(setting)) if part.without else None
         try:
-            outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, BMC_SECONDS, run=run), only)
+            outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, run=run.within(BMC_SECONDS).quiet()), only)
         except (UnprovableError, ValueError):
             continue
         if outcome.ended is bounded.BmcStatus.INTERRUPTED:

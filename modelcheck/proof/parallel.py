@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext
 from functools import partial
-from typing import Any, TypeVar
+from typing import TypeVar
 
-from oneleader.modelcheck.base.executor import process_pool
+from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, always
-
-_worker_function: Callable[[Any], Any]
-"""The function that this worker process maps. It is inherited in the fork, so it need not be picklable."""
 
 ItemT = TypeVar("ItemT")
 ResultT = TypeVar("ResultT")
@@ -27,20 +25,12 @@ def map_forked(
 ) -> list[ResultT]:
     """Apply `work` to each item in up to `run.jobs` forked processes, and return the results in order.
 
-    If `key` is given, the results that satisfy `is_final` are cached under that key and the item.
+    `work` is inherited in the fork, so it need not be picklable. If `key` is given, the results that satisfy
+    `is_final` are cached under that key and the item.
     """
     cache = NO_CACHE if key is None else run.cache
-    with process_pool(max(min(run.jobs, len(items)), 1), _set_worker_function, (work,), run=run) as pool:
-        return list(cache.map(key, items, partial(pool.map, _call_worker_function), is_final))
-
-
-def _set_worker_function(work: Callable[[Any], Any]) -> None:
-    global _worker_function
-    _worker_function = work
-
-
-def _call_worker_function(item: Any) -> Any:
-    return _worker_function(item)
+    with process_pool(max(min(run.jobs, len(items)), 1), lambda: nullcontext(work), run=run) as pool:
+        return list(cache.map(key, items, partial(pool.map, call_worker), is_final))
 
 
 def map_distributed(

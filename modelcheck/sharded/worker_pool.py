@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from contextvars import copy_context
 from typing import Any, Protocol, Self
 
 from oneleader.modelcheck.sharded.worker import Worker
@@ -77,22 +76,21 @@ class LocalPool:
     def __init__(self, threads: int, workers: int = 1) -> None:
         self.places = [WorkerPlacement("here", threads)] * workers
         self.workers = [Worker() for _ in range(workers)]
-        self._hands = [ThreadPoolExecutor(1) for _ in range(workers)]
+        self._executors = [ThreadPoolExecutor(1) for _ in range(workers)]
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for executor in self._hands:
+        for executor in self._executors:
             executor.shutdown()
 
     def call(self, worker: int, method: str, *arguments: object, results: int = 1) -> list[Promise]:
         work = getattr(self.workers[worker], method)
-        future = self._hands[worker].submit(
-            copy_context().run,  # The context carries the compiler's optimization level.
+        future = self._executors[worker].submit(
             lambda: work(
                 *(argument.result() if isinstance(argument, _LocalPromise) else argument for argument in arguments)
-            ),
+            )
         )
         return [_LocalPromise(future, None if results == 1 else index) for index in range(results)]
 
@@ -108,4 +106,4 @@ class LocalPool:
     def dismiss(self) -> None:
         for worker in self.workers:
             worker.cancel()
-        wait([executor.submit(worker.close) for executor, worker in zip(self._hands, self.workers, strict=True)])
+        wait([executor.submit(worker.close) for executor, worker in zip(self._executors, self.workers, strict=True)])

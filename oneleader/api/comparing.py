@@ -146,7 +146,7 @@ def compare(
         InputError: An argument is invalid, or the spec cannot be compared.
         SpecError: `bounds` is malformed, or leaves a number unbounded.
     """
-    if jobs != 1 or prove is not False:
+    if (jobs or context.jobs) != 1 or prove is not False:
         require_child_processes()
     if objection := find_objection(protocol):
         raise InputError(f"{protocol.source.name} {objection}")

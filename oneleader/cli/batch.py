@@ -12,6 +12,7 @@ from click.exceptions import Exit
 from oneleader.api.loading import reject_missing_suffix
 from oneleader.api.results import Result
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, print_json, print_note
+from oneleader.cli.resume import UnfinishedExit
 from oneleader.spec.builtin import list_builtin_specs
 
 STATUS_BY_SEVERITY = (0, 3, 1, 2)
@@ -21,7 +22,7 @@ Emit = Callable[[Result], None]
 """Receives the result for one spec."""
 
 
-class BatchInterruptedError(Exit):
+class BatchInterruptedError(UnfinishedExit):
     """Ctrl-C ended the work on one spec with a partial result, and the remaining specs must not start."""
 
 

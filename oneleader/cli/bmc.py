@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 import signal
 import sys
-import time
-from collections.abc import Callable
 from dataclasses import replace
 
 from click.exceptions import Exit
@@ -15,17 +13,16 @@ from oneleader.api.checking import select_properties
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.checking import BmcOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.bmc.report import Instance, format_bmc_report, list_undecided, to_json
-from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ProgressCallback, ReplayMismatchError, search
+from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, ReplayMismatchError, search
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
 from oneleader.modelcheck.proof.solvers import MissingSolverError, z3_version
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
+from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.names import STANDARD_PROPERTIES
@@ -46,22 +43,16 @@ def run(request: BmcOptions) -> None:
     except MissingSolverError as error:
         print(f"oneleader: {error}", file=sys.stderr)
         raise Exit(EXIT_STATUS[Answer.UNKNOWN]) from None
-    with checkpoint_command(request.resume, "bmc", protocol.source.sha256) as checkpoint:
-        _search_and_report(protocol, settings, request, checkpoint.run)
+    with open_run(request, "bmc", protocol.source.sha256) as context:
+        _search_and_report(protocol, settings, request, context.within(request.seconds))
 
 
 def _search_and_report(
     protocol: Protocol, settings: list[tuple[Setting, frozenset[str] | None]], request: BmcOptions, context: RunContext
 ) -> None:
-    start_time = time.monotonic()
     instances: list[Instance] = []
     for number, (setting, only) in enumerate(settings):
-        seconds_left = (
-            None if request.seconds is None else max(request.seconds - (time.monotonic() - start_time), 0.001)
-        )
-        instance = _search_instance(
-            setting, Limits(request.depth, seconds_left, request.induction, context), only, request
-        )
+        instance = _search_instance(setting, Limits(request.depth, request.induction, context), only)
         is_last = instance.status == EXIT_STATUS[Answer.VIOLATED] or _was_interrupted(instance)
         pending = [] if is_last else [replace(later.model, only=names) for later, names in settings[number + 1 :]]
         instances.append(replace(instance, not_decided=list_undecided(protocol, [*instances, instance], pending)))
@@ -81,20 +72,22 @@ def _search_and_report(
     raise Exit(max(statuses, key=order.index))
 
 
-def _search_instance(setting: Setting, limits: Limits, only: frozenset[str] | None, request: BmcOptions) -> Instance:
+def _search_instance(setting: Setting, limits: Limits, only: frozenset[str] | None) -> Instance:
     model = replace(setting.model, only=only)
     disjoint = find_disjoint_quorums(model) if only is None or QUORUMS_INTERSECT in only else None
     if disjoint is not None:
         kind, *sets = disjoint
         first, second = ("{" + ", ".join(f"{kind}{n + 1}" for n in sorted(members)) + "}" for members in sets)
         return Instance(
-            model, None, f"{QUORUMS_INTERSECT}: the quorums {first} and {second} do not intersect", violated=True
+            model,
+            None,
+            f"{QUORUMS_INTERSECT}: the quorums {first} and {second} do not intersect",
+            violated=QUORUMS_INTERSECT,
         )
     try:
-        with progress_line(request.progress) as line:
-            outcome = search(setting, limits, only, _make_progress_callback(setting, line))
+        outcome = search(setting, replace(limits, run=limits.run.labelled(describe_sizes(model))), only)
     except ValueError as error:
-        return Instance(model, None, f"initialization fails: {error}", violated=True)
+        return Instance(model, None, f"initialization fails: {error}", violated=FAILURE)
     except UnprovableError as error:
         where = f" (line {error.span.line})" if error.span.line else ""
         return Instance(model, None, f"bmc does not support {error.reason}{where}")
@@ -182,10 +175,3 @@ def _print_instance(instance: Instance, request: BmcOptions) -> None:
             show_trace(trace, request.format)
         if trace is None or request.format == CHART:
             print(format_bmc_report([instance]), end="")
-
-
-def _make_progress_callback(setting: Setting, show_progress: Callable[[str], None]) -> ProgressCallback:
-    """Return a callback that reports the progress of the search."""
-    return lambda steps, seconds: show_progress(
-        f"{describe_sizes(setting.model)}: no violation within {steps} steps, {seconds:.1f} s"
-    )

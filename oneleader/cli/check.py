@@ -29,8 +29,7 @@ from oneleader.cli.distribution import open_distribution
 from oneleader.cli.formats import CHART
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.checking import CheckOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.analysis.reductions import (
     ALL,
     ALWAYS_ARMED,
@@ -85,13 +84,13 @@ def _run(request: CheckOptions, deadline: float, emit: Emit) -> None:
     if request.memory is not None and not request.memory[-1].isalpha() and plan.options.limits.memory_bytes < 2**20:
         remark(f"--memory: a number without a unit means bytes; did you mean {request.memory}M?")
     with (
-        checkpoint_command(request.resume, "check", protocol.source.sha256) as checkpoint,
-        open_distribution(request, plan.options.limits.threads, remark) as distribution,
+        open_run(request, "check", protocol.source.sha256) as context,
+        open_distribution(request, plan.options.limits.threads, context, remark) as distribution,
     ):
         options = replace(plan.options, checkpoint_directory=request.resume, distribution=distribution)
-        with exit_on_error(), report_progress(checkpoint.run.until(deadline), request.progress) as context:
+        with exit_on_error():
             on_verdict = partial(_report, request, options, remark)
-            result = run_checks(replace(plan, options=options), context, on_verdict, remark)
+            result = run_checks(replace(plan, options=options), context.until(deadline), on_verdict, remark)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
         # A counterexample in another format is for programs, so nothing else is printed with it.
@@ -100,17 +99,12 @@ def _run(request: CheckOptions, deadline: float, emit: Emit) -> None:
         emit(result)
         if result.counterexample and request.trace is not None:
             save_trace(result.counterexample.trace, request.trace, request.spec)
-        outcomes = (
-            exploration.outcome
-            for verdict in result.verdicts
-            for exploration in verdict.explorations
-            if exploration.outcome
-        )
-        may_be_shorter = any(not hit.is_shortest for outcome in outcomes for hit in outcome.violations)
-        checkpoint.has_more_to_do = may_be_shorter or (request.beyond is not None and bool(result))
-        is_interrupted = any(verdict.is_interrupted for verdict in result.verdicts)
-        is_interrupted |= result.beyond is not None and result.beyond.interrupted
-        raise (BatchInterruptedError if is_interrupted else Exit)(result.exit_status)
+        if any(verdict.is_interrupted for verdict in result.verdicts) or (result.beyond and result.beyond.interrupted):
+            raise BatchInterruptedError(result.exit_status)
+        outcomes = (exploration.outcome for verdict in result.verdicts for exploration in verdict.explorations)
+        may_be_shorter = any(not hit.is_shortest for outcome in filter(None, outcomes) for hit in outcome.violations)
+        has_more_to_do = may_be_shorter or (request.beyond is not None and bool(result))
+        raise (UnfinishedExit if has_more_to_do else Exit)(result.exit_status)
 
 
 def _report(request: CheckOptions, options: Options, remark: RemarkCallback, verdict: Verdict) -> None:

@@ -5,14 +5,13 @@ from __future__ import annotations
 import importlib.util
 import shutil
 import sys
-from functools import partial
 from typing import Any
 
 from click.exceptions import Exit
 
 from oneleader import format_install_command
 from oneleader.api.comparing import PROSE_COLUMNS, CompareResult, compare
-from oneleader.api.results import Progress, ignore
+from oneleader.api.results import ignore
 from oneleader.cli.console import (
     exit_on_error,
     fail,
@@ -26,8 +25,7 @@ from oneleader.cli.console import (
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.nodes import CompareOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.cli.simulation_options import split_timers
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.tools.compare.as_csv import comparison_to_csv
@@ -41,8 +39,8 @@ def run(request: CompareOptions) -> None:
     protocol = read(request.spec)
     _validate_outputs(request)
     is_streaming = not (request.as_json or request.verbose)
-    with checkpoint_command(request.resume, "compare", protocol.source.sha256) as checkpoint:
-        with exit_on_error(), exit_on_cluster_error(request.on), progress_line(request.progress) as progress:
+    with open_run(request, "compare", protocol.source.sha256) as context:
+        with exit_on_error(), exit_on_cluster_error(request.on):
             result = compare(
                 protocol,
                 nodes=None if request.nodes is None else _split_numbers(request.nodes),
@@ -62,12 +60,11 @@ def run(request: CompareOptions) -> None:
                 seconds=request.seconds,
                 memory_bytes=parse_memory(request.memory) or None,
                 prove=request.prove,
-                jobs=request.jobs,
                 cluster=request.on,
                 checkpoints=request.resume,
-                context=checkpoint.run,
-                progress=progress,
-                on_tolerance=partial(_print_early, progress) if is_streaming else ignore,
+                context=context,
+                progress=context.report,
+                on_tolerance=_print_early if is_streaming else ignore,
             )
         _write_outputs(result, request)
         raise Exit(result.exit_status)
@@ -78,9 +75,7 @@ def _split_numbers(text: str) -> list[Any]:
     return [int(word) if word.isdecimal() else word for word in map(str.strip, text.split(","))]
 
 
-def _print_early(progress: Progress, text: str) -> None:
-    if sys.stderr.isatty():
-        progress("")  # erases the progress line
+def _print_early(text: str) -> None:
     print_verdict(text.splitlines())
     with handle_output_errors():
         sys.stdout.flush()

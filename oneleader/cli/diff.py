@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,10 +12,9 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_report
 from oneleader.cli.options.comparing import DiffOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.diff.alignment import IncomparableError, find_shared_variables, iter_aligned_models
 from oneleader.modelcheck.diff.as_json import differences_to_json
@@ -24,6 +23,7 @@ from oneleader.modelcheck.diff.search import search
 from oneleader.modelcheck.diff.trace_inclusion import InclusionProblem, Variable
 from oneleader.modelcheck.native.checkpoint import CheckpointError
 from oneleader.modelcheck.search.checks import Options
+from oneleader.modelcheck.search.exploration import watch_search
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.spec.diagnostics import suggest_name
@@ -39,9 +39,9 @@ def run(request: DiffOptions) -> None:
         fail("--time: expected more than 0 seconds")
     old, new = read(request.old), read(request.new)
     observed = _select_observed_variables(old, new, request.observe)
-    with checkpoint_command(request.resume, "diff", old.source.sha256, new.source.sha256) as checkpoint:
+    with open_run(request, "diff", old.source.sha256, new.source.sha256) as context:
         try:
-            _diff(old, new, observed, request, checkpoint.run)
+            _diff(old, new, observed, request, context)
         except CheckpointError as error:
             fail(f"--resume: {error}")
 
@@ -51,10 +51,10 @@ def _diff(
 ) -> None:
     names = _choose_display_names(request.old, request.new)
     comparisons: list[SizeComparison] = []
-    with exit_on_error(), progress_line(request.progress) as show_progress:
+    with exit_on_error():
         options = _build_options(new, request).with_run(context)
         for two in _build_model_pairs(old, new, request, options, observed):
-            watch = _make_progress_callback(show_progress, describe_sizes(two.mine))
+            watch = watch_search(context.labelled(describe_sizes(two.mine)))
             new_result = search(two, options.limits, watch, request.resume)
             # Do not start another search after Ctrl-C.
             should_continue = new_result.status is not Status.CANCELLED
@@ -145,7 +145,3 @@ def _build_model_pairs(
             except IncomparableError as error:
                 names = " and ".join(_choose_display_names(request.old, request.new))
                 fail(f"{names} cannot be compared: {error}")
-
-
-def _make_progress_callback(show_progress: Callable[[str], None], sizes: str) -> Callable[[Progress], None]:
-    return lambda progress: show_progress(f"{sizes}: {progress.states:,} pairs of states, depth {progress.depth}")

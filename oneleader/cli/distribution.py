@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import replace
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from oneleader.cli.console import fail
 from oneleader.cli.options.checking import CheckOptions
-from oneleader.cli.progress import progress_line
 from oneleader.modelcheck.base.memory import is_in_memory
 from oneleader.modelcheck.base.ray_cluster import LOCAL, ClusterError, connect_to_cluster, is_address, list_machines
 from oneleader.modelcheck.base.run import RunContext
@@ -22,13 +20,6 @@ if TYPE_CHECKING:
 
 LOCAL_WORKERS = 2
 MAX_WORKERS = 1000
-
-
-def limit_jobs(run: RunContext, jobs: int | None) -> RunContext:
-    """Apply `--jobs`, which defaults to all cores. Exit with status 2 if it is invalid."""
-    if jobs is not None and jobs < 1:
-        fail("--jobs: expected 1 or more")
-    return replace(run, jobs=jobs or run.jobs)
 
 
 @contextmanager
@@ -54,7 +45,7 @@ def count_cluster_cores(address: str | None, jobs: int | None) -> Iterator[int]:
 
 @contextmanager
 def open_distribution(
-    request: CheckOptions, threads: int, remarked: Callable[[str], None]
+    request: CheckOptions, threads: int, run: RunContext, on_remark: Callable[[str], None]
 ) -> Iterator[Distribution | None]:
     """Yield the workers and the spill directory of a search, or None for an in-memory search in this process.
 
@@ -80,17 +71,15 @@ def open_distribution(
         )
     directory = None if request.disk is None else request.disk.absolute()
     if request.disk is not None and request.on in (None, LOCAL):
-        _validate_spill_directory(request.disk, remarked)
+        _validate_spill_directory(request.disk, on_remark)
     if request.on is None:
         with LocalPool(threads) as local_team:
             yield Distribution(local_team, directory)
         return
-    with exit_on_cluster_error(request.on), ExitStack() as stack:
-        with progress_line(request.progress) as show_progress:
-            show_progress("starting Ray" if request.on == LOCAL else "connecting to Ray")
-            stack.enter_context(connect_to_cluster(request.on))
-        workers = request.workers or (LOCAL_WORKERS if request.on == LOCAL else None)
-        yield Distribution(stack.enter_context(RayPool(workers, request.threads)), directory)
+    run.report("starting Ray" if request.on == LOCAL else "connecting to Ray")
+    workers = request.workers or (LOCAL_WORKERS if request.on == LOCAL else None)
+    with exit_on_cluster_error(request.on), connect_to_cluster(request.on), RayPool(workers, request.threads) as pool:
+        yield Distribution(pool, directory)
 
 
 def _validate_spill_directory(directory: Path, remark: Callable[[str], None]) -> None:

@@ -16,8 +16,7 @@ from oneleader.api.results import ignore
 from oneleader.cli.console import fail, handle_output_errors, make_remark_printer, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.checking import LeaseOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.verdict import BAD_INPUT
 from oneleader.spec.text_file import MAX_FILE_BYTES, TextDecodeError, decode_text, read_text
@@ -42,9 +41,9 @@ STANDARD_INPUT = Path("-")
 
 
 def run(options: LeaseOptions) -> None:
-    with checkpoint_command(options.resume, "lease", options.elector) as checkpoint:
+    with open_run(options, "lease", options.elector) as context:
         try:
-            status = _analyze_and_print(options, checkpoint.run)
+            status = _analyze_and_print(options, context)
         except SettingsError as error:
             fail(_escape(str(error)))
         except UndecidedError as error:
@@ -53,18 +52,16 @@ def run(options: LeaseOptions) -> None:
         raise Exit(status)
 
 
-def _analyze_and_print(options: LeaseOptions, saving: RunContext) -> int:
+def _analyze_and_print(options: LeaseOptions, context: RunContext) -> int:
     elector = KUBERNETES if options.elector == KUBERNETES.name else ELECTORS[options.elector]
     _reject_foreign_options(options)
     overrides = _parse_overrides(options)
     settings = replace(elector.defaults, **overrides, drift=parse_drift(options.drift))
     if options.file is not None:
-        with report_progress(saving, options.progress) as context:
-            reports = list(_analyze_file(options.file, settings, overrides, context))
+        reports = list(_analyze_file(options.file, settings, overrides, context))
         return _print_reports(reports, options.as_json)
     print_answers = ignore if options.as_json else _make_answer_printer(elector)
-    with report_progress(saving, options.progress) as context:
-        analysis = _analyze(options, settings, context, print_answers)
+    analysis = _analyze(options, settings, context, print_answers)
     print_answers(analysis)
     if options.as_json:
         with handle_output_errors():

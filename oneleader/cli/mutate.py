@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
 from collections.abc import Callable
 
@@ -13,8 +12,7 @@ from oneleader.api.checking import select_checks, select_properties
 from oneleader.cli.console import exit_on_error, fail, find_abstract_spec, handle_output_errors, read, show_report
 from oneleader.cli.distribution import count_cluster_cores
 from oneleader.cli.options.checking import MutateOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import UnfinishedExit, open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.mutations.as_json import survey_to_json
@@ -31,8 +29,6 @@ from oneleader.spec.protocol import Check, Protocol
 
 def run(request: MutateOptions) -> None:
     """Test the mutants of a spec. Exit with status 1 if one survives, and with 3 if a result is unknown."""
-    if request.jobs is not None and request.jobs < 1:
-        fail("--jobs: expected 1 or more")
     if request.seconds is not None and not request.seconds > 0:
         fail("--time: expected more than 0 seconds")
     if request.each is not None and not request.each > 0:
@@ -49,33 +45,26 @@ def run(request: MutateOptions) -> None:
         checkpoint_directory=request.resume,
         recovery_prover=ScheduleProver(),
     )
-    with checkpoint_command(request.resume, "mutate", protocol.source.sha256) as checkpoint:
-        survey = _test_mutants(protocol, checks, options.with_run(checkpoint.run), core, request)
-        checkpoint.has_more_to_do = _is_incomplete(survey)
+    with open_run(request, "mutate", protocol.source.sha256) as context:
+        survey = _test_mutants(protocol, checks, options.with_run(context), core, request)
         _report_and_exit(survey, request)
 
 
 def _test_mutants(
     protocol: Protocol, checks: tuple[Check, ...], options: Options, core: Protocol | None, request: MutateOptions
 ) -> Survey:
-    with (
-        count_cluster_cores(request.on, request.jobs) as cores,
-        exit_on_error(),
-        progress_line(request.progress) as show_progress,
-    ):
-        show_progress("generating mutants")
-        jobs = request.jobs or os.cpu_count() or 1
-        seconds, seconds_per_mutant = request.seconds or 0.0, request.each or 0.0
+    with count_cluster_cores(request.on, request.jobs) as cores, exit_on_error():
+        options.run.report("generating mutants")
         work = SurveyRun(
             protocol,
             checks,
-            options,
-            jobs,
-            seconds,
-            _make_progress_callback(show_progress),
-            seconds_per_mutant,
-            cores,
-            core,
+            options.with_run(options.run.quiet()),
+            jobs=options.run.jobs,
+            seconds=request.seconds or 0.0,
+            told=_make_progress_callback(options.run.report),
+            each=request.each or 0.0,
+            cluster_cores=cores,
+            core=core,
         )
         try:
             return work.test_mutants()
@@ -98,7 +87,7 @@ def _report_and_exit(survey: Survey, request: MutateOptions) -> None:
             print(json.dumps(survey_to_json(survey, status), indent=2))
         else:
             show_report(report(survey))
-    raise Exit(status)
+    raise (UnfinishedExit if _is_incomplete(survey) else Exit)(status)
 
 
 def _compute_exit_status(survey: Survey) -> int:

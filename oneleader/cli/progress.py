@@ -7,10 +7,8 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 
 from oneleader.cli.status_line import can_erase, get_status
-from oneleader.modelcheck.base.run import RunContext
 
 SECONDS = 10.0
 """The minimum interval between similar lines when standard error is not a terminal."""
@@ -37,13 +35,6 @@ def progress_line(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
         yield show
     finally:
         status.describe("")
-
-
-@contextmanager
-def report_progress(run: RunContext, is_requested: bool | None) -> Iterator[RunContext]:
-    """Yield a context that sends its progress to `progress_line`."""
-    with progress_line(is_requested) as show:
-        yield replace(run, report=show)
 
 
 def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:

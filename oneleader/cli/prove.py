@@ -24,11 +24,10 @@ from oneleader.cli.console import (
     show_trace,
     write,
 )
-from oneleader.cli.distribution import count_cluster_cores, limit_jobs
+from oneleader.cli.distribution import count_cluster_cores
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.proving import ProveOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command, refuse_inside
+from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.verdict_json import VIOLATED
 
@@ -49,13 +48,7 @@ def _run(request: ProveOptions, emit: Emit) -> None:
     protocol = read(request.spec)
     _validate_outputs(request)
     sizes: list[Any] = [int(word) if word.isdecimal() else word for word in map(str.strip, request.sizes.split(","))]
-    with (
-        checkpoint_command(request.resume, "prove", protocol.source.sha256) as checkpoint,
-        report_progress(
-            limit_jobs(checkpoint.run, request.jobs), False if request.quiet else request.progress
-        ) as local,
-        _use_cluster(local, request.on) as context,
-    ):
+    with open_run(request, "prove", protocol.source.sha256) as local, _use_cluster(local, request.on) as context:
         with exit_on_error(str(request.clauses or request.spec)):
             plan = plan_proof(
                 protocol,

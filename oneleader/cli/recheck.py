@@ -7,8 +7,7 @@ from click.exceptions import Exit
 from oneleader.api.rechecking import run_recheck
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, print_json, read
 from oneleader.cli.options.proving import RecheckOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command, refuse_inside
+from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.proof.certificate.manifest import InvalidCertificateError, read_manifest
 
 
@@ -16,10 +15,8 @@ def run(request: RecheckOptions) -> None:
     """Verify a certificate, and exit with the status of the verdict."""
     protocol = read(request.spec) if request.spec is not None else None
     refuse_inside(request.resume, request.folder)
-    with checkpoint_command(
-        request.resume, "recheck", "" if request.resume is None else _read_spec_hash(request)
-    ) as checkpoint:
-        with exit_on_error(str(request.folder)), report_progress(checkpoint.run, request.progress) as context:
+    with open_run(request, "recheck", "" if request.resume is None else _read_spec_hash(request)) as context:
+        with exit_on_error(str(request.folder)):
             result = run_recheck(request.folder, protocol, request.seconds, request.with_proofs, context)
         if request.as_json:
             print_json(result.to_json())

@@ -10,8 +10,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import fail, find_abstract_spec, handle_output_errors, read, show_report
 from oneleader.cli.options.proving import RefinesOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.refinement.as_json import refinement_to_json
@@ -37,20 +36,17 @@ def run(request: RefinesOptions) -> None:
     if core_path is None:
         fail(f"{request.spec} names no abstract spec; add `refines NAME` to it, or pass --core SPEC")
     core = read(core_path)
-    with checkpoint_command(request.resume, "refines", full.source.sha256, core.source.sha256) as checkpoint:
-        _check_refinement(full, core, sorted(set(map(int, words))), request, checkpoint.run)
+    with open_run(request, "refines", full.source.sha256, core.source.sha256) as context:
+        _check_refinement(full, core, sorted(set(map(int, words))), request, context)
 
 
 def _check_refinement(
     full: Protocol, core: Protocol, sizes: list[int], request: RefinesOptions, context: RunContext
 ) -> None:
     try:
-        with progress_line(request.progress) as show_progress:
-            result = check_refinement(
-                build_refinement_mapping(full, core), sizes, request.seconds, replace(context, report=show_progress)
-            )
-            if request.recovery and result.answer is Answer.HOLDS:
-                result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, show_progress))
+        result = check_refinement(build_refinement_mapping(full, core), sizes, request.seconds, context)
+        if request.recovery and result.answer is Answer.HOLDS:
+            result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, context.report))
     except RefinementMappingError as error:
         fail(f"{full.name} cannot be mapped to {core.name}: " + "\n  and ".join(error.reasons))
     except UnprovableError as error:

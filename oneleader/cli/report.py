@@ -13,12 +13,10 @@ from click.exceptions import Exit
 from oneleader import __version__
 from oneleader.api.generating import GeneratedPackage
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, write_bytes
-from oneleader.cli.distribution import limit_jobs
 from oneleader.cli.options.nodes import PRODUCTION
 from oneleader.cli.options.reporting import ALL, FORMATS, PARTS, ReportOptions
-from oneleader.cli.progress import report_progress
 from oneleader.cli.report_sections import compute_optional_sections, find_unavailable_sections, try_generate_node
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.engines import EngineUnavailableError
@@ -54,17 +52,16 @@ def run(request: ReportOptions) -> None:
         fail(f"--out: cannot write to {out}; expected a file in an existing directory")
     if form == PDF:
         _require_browser()
-    with checkpoint_command(request.resume, "report", protocol.source.sha256) as checkpoint:
-        _write_report(protocol, form, out, request, checkpoint.run)
+    with open_run(request, "report", protocol.source.sha256) as context:
+        _write_report(protocol, form, out, request, context)
 
 
-def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions, saving: RunContext) -> None:
+def _write_report(protocol: Protocol, form: str, out: Path, request: ReportOptions, context: RunContext) -> None:
     requested_parts = frozenset(PARTS if ALL in request.parts else request.parts)
-    with report_progress(limit_jobs(saving, request.jobs), request.progress) as context:
-        certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
-        report, certificate, measured = build_report(protocol, requested_parts, certify, context)
-        context.report(f"writing {out}")
-        content = _render(form, report, certificate, measured)
+    certify = partial(build_certificate, refutations=REFUTATIONS in requested_parts)
+    report, certificate, measured = build_report(protocol, requested_parts, certify, context)
+    context.report(f"writing {out}")
+    content = _render(form, report, certificate, measured)
     write_bytes(out, content)
     if out.is_file():
         with handle_output_errors():

@@ -11,12 +11,10 @@ from click.exceptions import Exit
 from oneleader import __version__
 from oneleader.build_id import is_this_build
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read
-from oneleader.cli.distribution import limit_jobs
 from oneleader.cli.options.reporting import ReportOptions
-from oneleader.cli.progress import report_progress
 from oneleader.cli.report import build_report
 from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
@@ -53,19 +51,18 @@ def check_report(request: ReportOptions) -> NoReturn:
         if expected_spec is None or expected_spec.source.sha256 == protocol.source.sha256
         else [f"the report is about a different spec than {request.spec}"]
     )
-    with checkpoint_command(request.resume, "report --check", protocol.source.sha256) as checkpoint:
-        with report_progress(limit_jobs(checkpoint.run, request.jobs), request.progress) as context:
-            rechecked = _recheck_certificate(received, protocol, context)
-            if rechecked is not None and rechecked.certified is None:
-                _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
-            certified = None if rechecked is None else rechecked.certified
-            author = None if rechecked is None else rechecked.found.made_by
-            if author is not None and is_this_build(received.report.made_by) and not is_this_build(author):
-                errors.append(f"the certificate was written by {author}, which did not write the report")
-            generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
-            version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
-            parts = frozenset(received.report.asked)
-            report, _, _ = build_report(protocol, parts, lambda *_: certified, context, version, generate)
+    with open_run(request, "report --check", protocol.source.sha256) as context:
+        rechecked = _recheck_certificate(received, protocol, context)
+        if rechecked is not None and rechecked.certified is None:
+            _report_and_exit(received, [*errors, *rechecked.wrong], [], rechecked)
+        certified = None if rechecked is None else rechecked.certified
+        author = None if rechecked is None else rechecked.found.made_by
+        if author is not None and is_this_build(received.report.made_by) and not is_this_build(author):
+            errors.append(f"the certificate was written by {author}, which did not write the report")
+        generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
+        version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
+        parts = frozenset(received.report.asked)
+        report, _, _ = build_report(protocol, parts, lambda *_: certified, context, version, generate)
         differences = compare_reports(received, report, protocol)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
         _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import os
 import shlex
 from dataclasses import fields, replace
 
@@ -15,8 +14,7 @@ from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.formats import CHART
 from oneleader.cli.generate import emit, reject_given_constants
 from oneleader.cli.options.nodes import SimulateOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.cli.simulation_options import parse_cluster_row, parse_timer_durations
 from oneleader.cli.validate_trace import show_refusal, with_other
 from oneleader.modelcheck.render.labels import format_property_list
@@ -57,18 +55,17 @@ def run(request: SimulateOptions) -> None:
     reject_given_constants(protocol, "simulate")
     mixed = with_other(request.upgrades, request.begin, protocol)
     world = build_world(protocol, request, mixed)
-    jobs = request.jobs if request.jobs is not None else os.cpu_count() or 1
-    if jobs < 1 or request.runs < 1:
-        fail(f"--{'jobs' if jobs < 1 else 'runs'}: expected 1 or more")
+    if request.runs < 1:
+        fail("--runs: expected 1 or more")
     files = emit(protocol, PACKAGE, RUNTIME, None if mixed is None else (mixed.succession, True)).files
     if mixed is not None:
         old = mixed.succession.old
         old_package = emit(old, PACKAGE, RUNTIME, (compare_for_upgrade(protocol, old, mixed.succession.values), True))
         world = replace(world, before=OldVersion(old.source, old_package.files, request.begin))
     seeds = range(request.seed, request.seed + request.runs)
-    with checkpoint_command(request.resume, "simulate", protocol.source.sha256) as checkpoint:
-        with exit_on_cluster_error(request.on), report_progress(checkpoint.run, request.progress) as context:
-            result = run_campaign(protocol, files, world, seeds, replace(context, jobs=jobs), request.on)
+    with open_run(request, "simulate", protocol.source.sha256) as context:
+        with exit_on_cluster_error(request.on):
+            result = run_campaign(protocol, files, world, seeds, context, request.on)
         _report_and_exit(protocol, result, mixed, request)
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib.util
 import json
 import math
-import os
 import sys
 import time
 from collections.abc import Callable
@@ -19,10 +18,9 @@ from oneleader.cli.console import fail, handle_output_errors, read, write, write
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.generate import EXIT_UNKNOWN, emit, reject_given_constants
 from oneleader.cli.options.nodes import TuneOptions
-from oneleader.cli.progress import progress_line
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.cli.simulation_options import parse_cluster_sizes
-from oneleader.modelcheck.checkpoint.result_cache import ResultCache
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.protocol import FaultKind, Protocol
 from oneleader.tools.tune.distributions import Distribution, DistributionError, parse_distribution, read_round_trips
@@ -51,9 +49,6 @@ def run(request: TuneOptions) -> None:
             fail(f"{option}: {file.parent}: no such directory")
         if file is not None and file.is_dir():
             fail(f"{option}: {file} is a directory; expected a file")
-    jobs = request.jobs if request.jobs is not None else os.cpu_count() or 1
-    if jobs < 1:
-        fail("--jobs: expected 1 or more")
     if not 0 < request.false_elections < math.inf:
         fail("--false-elections: expected a finite number of elections per day, greater than 0")
     protocol = read(request.spec)
@@ -62,17 +57,16 @@ def run(request: TuneOptions) -> None:
             f"cannot tune {request.spec}: it is a timed spec, so changing its timers would invalidate its verification"
         )
     ground, settings = _plan_sweep(protocol, request)
-    with checkpoint_command(request.resume, "tune", protocol.source.sha256) as checkpoint:
-        _tune(protocol, ground, settings, jobs, request, checkpoint.run.cache)
+    with open_run(request, "tune", protocol.source.sha256) as context:
+        _tune(protocol, ground, settings, request, context)
 
 
 def _tune(
     protocol: Protocol,
     ground: SweepParameters,
     settings: tuple[Setting, ...],
-    jobs: int,
     request: TuneOptions,
-    cache: ResultCache,
+    context: RunContext,
 ) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
@@ -80,13 +74,11 @@ def _tune(
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
     start_time = time.monotonic()
     try:
-        with (
-            exit_on_cluster_error(request.on),
-            progress_line(request.progress) as line,
-            start_workers(protocol, files, jobs, request.on, cache) as work,
-        ):
-            measurements = explore(work, ground, settings, request.false_elections, _make_progress_bar(line))
-            recommendation = choose_and_validate(work, ground, measurements, request.false_elections, leaders, line)
+        with exit_on_cluster_error(request.on), start_workers(protocol, files, context, request.on) as work:
+            measurements = explore(work, ground, settings, request.false_elections, _make_progress_bar(context.report))
+            recommendation = choose_and_validate(
+                work, ground, measurements, request.false_elections, leaders, context.report
+            )
     except (TwoLeadersError, ImpossibleStepError) as error:
         fail(f"{request.spec}: a simulated run violated safety: {error}; run `oneleader check` for a counterexample")
     elapsed = time.monotonic() - start_time

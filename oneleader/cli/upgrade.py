@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import signal
 import sys
@@ -15,8 +14,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, save_trace, show_report, write
 from oneleader.cli.options.comparing import UpgradeOptions
-from oneleader.cli.progress import report_progress
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
@@ -53,19 +51,20 @@ def run(request: UpgradeOptions) -> None:
             request.within,
             parse_initializers(request.begin, old, new),
         )
-    with checkpoint_command(request.resume, "upgrade", old.source.sha256, new.source.sha256) as checkpoint:
-        _check_upgrade(old, new, world, request, checkpoint.run)
+    with open_run(request, "upgrade", old.source.sha256, new.source.sha256) as context:
+        _check_upgrade(old, new, world, request, context)
 
 
-def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, saving: RunContext) -> None:
+def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeOptions, context: RunContext) -> None:
     names = choose_display_names(str(request.old), str(request.new))
     options = Options(
-        Limits(os.cpu_count() or 1, get_default_memory_limit(), request.seconds or 0.0),
+        Limits(context.jobs, get_default_memory_limit(), request.seconds or 0.0),
         checkpoint_directory=request.resume,
     )
     # Within the default bounds, the searches are shorter than an optimizing compilation.
     level = QUICKLY_COMPILED if request.within is None else OPTIMISED
-    with exit_on_error(), report_progress(saving.limit_optimization(level), request.progress) as context:
+    context = context.limit_optimization(level)
+    with exit_on_error():
         if request.save is not None:
             saved = UpgradeMode.STOPPED if request.stop else UpgradeMode.FREELY
             write(

@@ -8,7 +8,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
-from oneleader.cli.resume import checkpoint_command
+from oneleader.cli.resume import open_run
 from oneleader.cli.upgrade import exit_if_incompatible
 from oneleader.codegen.python.package import Follows
 from oneleader.modelcheck.base.memory import get_default_memory_limit
@@ -43,8 +43,8 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
         return None
     old = read(request.upgrades)
     command = "generate" if isinstance(request, GenerateOptions) else "bundle"
-    with checkpoint_command(request.resume, command, old.source.sha256, new.source.sha256) as checkpoint:
-        return _require_safe_upgrade(request, old, new, checkpoint.run)
+    with open_run(request, command, old.source.sha256, new.source.sha256) as context:
+        return _require_safe_upgrade(request, old, new, context)
 
 
 def _require_safe_upgrade(

@@ -77,6 +77,7 @@ def test_options_reach_the_native_search(name, check, monkeypatch):
     without = [word for reduction in REDUCTIONS for word in ("--without", reduction)]
     model_options = ("--network", "reliable", "--faults", "restart", "--fairness", "weak timeout, weak delivery")
     check(name, *without, *model_options, "--timed", "rest 2 s", "--memory", "300M", "--time", "500")
+    analyses = analyses[1:] if name in LIVENESS else analyses  # The safety search comes first.
     assert analyses
     for model, wanted, *_ in analyses:
         assert not wanted & set(REDUCTIONS.values())

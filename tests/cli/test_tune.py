@@ -19,6 +19,7 @@ from oneleader import api
 from oneleader.api.generating import build_package
 from oneleader.cli.options.nodes import TuneOptions
 from oneleader.cli.tune import _plan_sweep
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.tune.pool import start_workers
 from oneleader.tools.tune.sweep import WINDOWS, measure_setting
 from tests.paths import ROOT
@@ -79,7 +80,9 @@ def test_tune_is_deterministic_and_writes_text_and_png(tmp_path: Path) -> None:
 def test_default_timers_are_within_the_default_limit() -> None:
     request, protocol = TuneOptions(), api.load("production")
     parameters, (default, *_) = _plan_sweep(protocol, request)
-    with start_workers(protocol, build_package(protocol, "tuned", "oneleader.runtime").files, 1, None) as work:
+    with start_workers(
+        protocol, build_package(protocol, "tuned", "oneleader.runtime").files, RunContext(jobs=1), None
+    ) as work:
         measurement = measure_setting(work, parameters, default, 10, WINDOWS, 1, 0)
     assert 0 < measurement.false_elections.per_day.high <= request.false_elections
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ctypes import POINTER, c_uint32, c_uint64
+from ctypes import c_uint64
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Hit
 from oneleader.modelcheck.native.engine import Explorer, Words
 from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
+from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace, without_loops
 from oneleader.modelcheck.semantics.properties import list_checked_properties
 from oneleader.modelcheck.traces.trace import Trace
@@ -22,8 +23,7 @@ def as_asked(explorer: Explorer, hit: Hit) -> Hit:
 def expand_trace(explorer: Explorer, path: tuple[Words, ...], hit: Hit) -> Trace:
     """Return a trace through the stored states in `path` to a hit in the last one. Raises EngineMismatchError."""
     width, unfold = explorer.emitted.layout.words, explorer.core.search_unfolded
-    unfold.argtypes = [POINTER(c_uint64), c_uint64, c_uint32, POINTER(c_uint64), c_uint64]
-    unfold.restype = c_uint64
+    declare_functions(explorer.core, "partial_order/unfold.c")
     stored = (c_uint64 * (len(path) * width))(*(word for state in path for word in state))
     number = explorer.emitted.checked.index(hit.checked)
     count = unfold(stored, len(path), number, None, 0)

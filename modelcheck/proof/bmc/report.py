@@ -32,7 +32,6 @@ from oneleader.modelcheck.replay.trace_writer import trace_to_json
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import (
-    FAILURE,
     QUORUMS_INTERSECT,
     STANDARD_TEXTS,
     list_checked_properties,
@@ -59,14 +58,14 @@ NOT_ASKED = "not asked"
 class Instance:
     """The result for one size.
 
-    `outcome` is None if the solver was not run. `reason` then explains why, and `violated` says whether that reason is
-    itself a violation.
+    `outcome` is None if the solver was not run. `reason` then explains why, and `violated` names the property if that
+    reason is itself a violation.
     """
 
     model: Model
     outcome: Outcome | None
     reason: str = ""
-    violated: bool = False
+    violated: str = ""
     induction: bool = False
     not_decided: tuple[str, ...] = ()
     """The properties of the spec that this instance does not decide, and no other instance covers."""
@@ -140,7 +139,7 @@ def list_undecided(protocol: Protocol, finished: list[Instance], pending: list[M
 def _list_decided(instance: Instance) -> set[str]:
     outcome = instance.outcome
     if instance.violated:
-        return {QUORUMS_INTERSECT if instance.reason.startswith(QUORUMS_INTERSECT) else FAILURE}
+        return {instance.violated}
     if outcome is not None and outcome.trace is not None and outcome.trace.violation is not None:
         return {outcome.trace.violation.property}
     return {name for _, name in list_searched_properties(instance.model)} if instance.status == 0 else set()

@@ -10,13 +10,13 @@ that no k steps through non-violating states, whether reachable or not, lead to 
 
 from __future__ import annotations
 
+import math
 import time
-from collections.abc import Callable
 from dataclasses import replace
 from enum import Enum
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.proof.bmc.step_templates import Choice
 from oneleader.modelcheck.proof.bmc.unroll import Unrolling
@@ -100,13 +100,8 @@ class Outcome:
 @immutable
 class Limits:
     depth: int = 10
-    seconds: float | None = None
     induction: bool = False
     run: RunContext = DEFAULT_RUN
-
-
-ProgressCallback = Callable[[int, float], None]
-"""Called after each depth without a violation, with that depth and the elapsed seconds."""
 
 
 def state_claims(setting: Setting, only: frozenset[str] | None) -> tuple[Claim, ...]:
@@ -119,16 +114,13 @@ def step_claims(setting: Setting, only: frozenset[str] | None) -> tuple[StepClai
     return tuple(c for c in list_declared_step_claims(setting) if only is None or c.name in only)
 
 
-def search(
-    setting: Setting, limits: Limits, only: frozenset[str] | None = None, on_depth: ProgressCallback | None = None
-) -> Outcome:
+def search(setting: Setting, limits: Limits, only: frozenset[str] | None = None) -> Outcome:
     """Search for a shortest violation of at most `limits.depth` steps.
 
     Args:
         setting: The protocol at a fixed size.
-        limits: The depth, the time limit, and whether to try k-induction.
+        limits: The depth, whether to try k-induction, and the run with the time limit.
         only: If given, the names of the properties to check. Runtime errors are always checked.
-        on_depth: Receives progress after each depth.
 
     Raises:
         MissingSolverError: Z3 is not installed.
@@ -136,7 +128,7 @@ def search(
         ReplayMismatchError: The reference semantics cannot replay the solver's run.
         ValueError: Initialization fails with a runtime error.
     """
-    return _Search(setting, limits, only, on_depth).run()
+    return _Search(setting, limits, only).run()
 
 
 class _UnrolledSolver:
@@ -194,16 +186,13 @@ class _UnrolledSolver:
 
 
 class _Search:
-    def __init__(
-        self, setting: Setting, limits: Limits, only: frozenset[str] | None, on_depth: ProgressCallback | None
-    ) -> None:
+    def __init__(self, setting: Setting, limits: Limits, only: frozenset[str] | None) -> None:
         self.began = time.monotonic()
         self.solver = z3_version()
         self.setting = setting
         self.limits = limits
         self.only = only
-        self.on_depth = on_depth
-        self.deadline = None if limits.seconds is None else self.began + limits.seconds
+        self.induction_seconds = INDUCTION_SECONDS if limits.run.deadline == math.inf else limits.run.seconds_left / 4
         self.claims = state_claims(setting, only)
         self.steps = step_claims(setting, only)
         self.clean = -1
@@ -215,6 +204,8 @@ class _Search:
             return self._run()
         except KeyboardInterrupt:
             return self._outcome(BmcStatus.INTERRUPTED)
+        except OutOfTimeError:
+            return self._outcome(BmcStatus.TIME)
 
     def _run(self) -> Outcome:
         for kind in self.setting.protocol.kinds:
@@ -231,16 +222,12 @@ class _Search:
             if reply is Reply.POSSIBLE:
                 return self._outcome(BmcStatus.VIOLATED, trace=_TraceDecoder(base_case, self.only).trace())
             if reply is not Reply.IMPOSSIBLE:
-                status = BmcStatus.TIME if reply is Reply.TIME else BmcStatus.UNKNOWN
-                return self._outcome(status, reason=base_case.session.why)
+                return self._outcome(BmcStatus.UNKNOWN, reason=base_case.session.why)
             self.clean = base_case.moment
-            if self.on_depth is not None:
-                self.on_depth(self.clean, time.monotonic() - self.began)
+            self.limits.run.report(f"no violation within {self.clean} steps")
             if induction_step is not None:
                 induction_step.next()
-                reply = induction_step.ask(
-                    INDUCTION_SECONDS if self.limits.seconds is None else self.limits.seconds / 4
-                )
+                reply = induction_step.ask(self.induction_seconds)
                 self.tried = self.clean + 1
                 if reply is Reply.IMPOSSIBLE:
                     return self._outcome(BmcStatus.PROVED, k=self.clean + 1)
@@ -249,7 +236,7 @@ class _Search:
             base_case.next()
 
     def _start_solver(self, start: State | None) -> _UnrolledSolver:
-        session = Session(self.deadline, self.limits.run)
+        session = Session(self.limits.run)
         self.sessions.append(session)
         claims = self.claims
         if start is None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -25,13 +24,12 @@ class Reply(Enum):
     POSSIBLE = "possible"
     IMPOSSIBLE = "impossible"
     UNKNOWN = "unknown"
-    TIME = "out of time"
 
 
 class Session:
-    """An incremental solver. `deadline` is a time on the monotonic clock, or None for no limit."""
+    """An incremental solver."""
 
-    def __init__(self, deadline: float | None = None, run: RunContext = DEFAULT_RUN) -> None:
+    def __init__(self, run: RunContext = DEFAULT_RUN) -> None:
         z3_version()
         import z3
 
@@ -40,7 +38,6 @@ class Session:
         for option, value in Z3_OPTIONS.items():
             self._solver.set(option, value)
         self._run = run
-        self.deadline = deadline
         self.queries = 0
         self.why = ""
         """The solver's reason for its last `unknown` answer."""
@@ -51,22 +48,18 @@ class Session:
             self._solver.from_string(text)
 
     def ask(self, literal: str, max_seconds: float | None = None) -> Reply:
-        """Check satisfiability, assuming the Boolean constant `literal`. `max_seconds` is a time limit in seconds."""
+        """Check satisfiability, assuming the Boolean constant `literal`. Raises like `run.check`."""
         import z3
 
         self.queries += 1
-        began = time.monotonic()
-        limits = [limit for limit in (max_seconds, self.deadline and self.deadline - began) if limit is not None]
-        if limits and min(limits) <= 0:
-            return Reply.TIME
-        self._solver.set("timeout", max(1, int(min(limits) * 1000)) if limits else 0xFFFFFFFF)
+        self._solver.set("timeout", 0xFFFFFFFF if max_seconds is None else max(1, int(max_seconds * 1000)))
         answer = check_interruptibly(self._solver, self._run, z3.Bool(literal, self._context))
         if answer == z3.sat:
             return Reply.POSSIBLE
         if answer == z3.unsat:
             return Reply.IMPOSSIBLE
         self.why = str(self._solver.reason_unknown())
-        return Reply.TIME if limits and time.monotonic() - began >= min(limits) * 0.9 else Reply.UNKNOWN
+        return Reply.UNKNOWN
 
     def make_model_reader(self, values: Callable[[str], tuple[str, ...] | None]) -> Callable[[str, str], Raw]:
         """Return a function that reads a constant from the last model, given its name and sort.

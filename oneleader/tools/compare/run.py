@@ -74,7 +74,7 @@ def run_comparison(
     search = NativeEngine(
         protocol, row, states=0 if has_own_limit else DEFAULT_STATES, seconds=seconds, memory_bytes=memory
     )
-    with search, start_workers(protocol, files, run.jobs, request.cluster, run.cache) as work:
+    with search, start_workers(protocol, files, run, request.cluster) as work:
         pending = {
             n: work(plan_tasks(_name_sizes(protocol, n), assumptions.world, assumptions.timers, assumptions.plan))
             for n in nodes

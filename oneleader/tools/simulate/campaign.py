@@ -52,7 +52,7 @@ def run_campaign(
     """
     start_time = time.monotonic()
     counted: list[RunStatistics] = []
-    for stats in run_seeds(protocol, files, world, seeds, context.jobs, on, context.cache):
+    for stats in run_seeds(protocol, files, world, seeds, context, on):
         counted.append(stats)
         context.report(f"{len(counted)} of {len(seeds)} runs")
         if stats.failed:

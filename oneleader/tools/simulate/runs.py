@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import logging
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Any, NamedTuple
 
 from oneleader.codegen.python.in_memory import load_modules
-from oneleader.modelcheck.base.executor import process_pool
-from oneleader.modelcheck.base.ray_executor import open_cluster_pool
-from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, ResultCache
+from oneleader.modelcheck.base.executor import open_workers
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
 from oneleader.modelcheck.trace_validation.mixed_versions import Side, build_sides, map_switch_actions
 from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, watch_of
@@ -248,65 +247,35 @@ def open_upgrade_setup(world: World, new: Protocol) -> Iterator[UpgradeSetup | N
 
 
 def run_seeds(
-    protocol: Protocol,
-    files: Mapping[str, str],
-    world: World,
-    seeds: range,
-    jobs: int,
-    on: str | None = None,
-    cache: ResultCache = NO_CACHE,
+    protocol: Protocol, files: Mapping[str, str], world: World, seeds: range, context: RunContext, on: str | None = None
 ) -> Iterator[RunStatistics]:
-    """Yield the statistics of one run per seed, in order, using `jobs` cores or the compute cluster `on`.
+    """Yield the statistics of one run per seed, in order, using the cores of `context` or the compute cluster `on`.
 
     Raises:
         ClusterError: The compute cluster is unavailable.
     """
-    cache_key = "a simulated run", protocol.source.text, files, world
-    return cache.map(cache_key, seeds, lambda remaining: _run_seeds(protocol, files, world, remaining, jobs, on))
+    open_worker = partial(_open_worker, protocol.source.name, protocol.source.text, dict(files), world)
+
+    def simulate(remaining: Sequence[int]) -> Iterator[RunStatistics]:
+        with open_workers(open_worker, replace(context, jobs=min(context.jobs, len(remaining))), on) as work:
+            yield from work(remaining)
+
+    return context.cache.map(("a simulated run", protocol.source.text, files, world), seeds, simulate)
 
 
-def _run_seeds(
-    protocol: Protocol, files: Mapping[str, str], world: World, seeds: Sequence[int], jobs: int, on: str | None
-) -> Iterator[RunStatistics]:
-    arguments = (protocol.source.name, protocol.source.text, dict(files), world)
-    if on is not None:
-        with open_cluster_pool(on, jobs, _init_worker, arguments) as mapped:
-            yield from mapped(_run_seed, seeds)
-        return
-    if jobs == 1 or len(seeds) == 1:
-        with load_processes(protocol, files) as processes, open_upgrade_setup(world, protocol) as changing:
-            watch = None
-            for seed in seeds:
-                schedule = schedule_of(protocol, world, seed, _get_mixed_model(changing))
-                result = run(protocol, processes, world, seed, schedule, watch, changing)
-                watch = result.watch
-                yield result.counted
-        return
-    count = min(jobs, len(seeds))
-    with process_pool(
-        count, _init_worker, arguments, start_method="fork" if sys.platform == "linux" else "spawn"
-    ) as pool:
-        yield from pool.map(_run_seed, seeds)
-
-
-_worker_context: list[tuple[Protocol, Processes, World, UpgradeSetup | None, ExitStack]] = []
-"""The context of this worker process."""
-_last_watch: list[Monitor] = []
-"""The validator of this worker's previous run."""
-
-
-def _init_worker(name: str, text: str, files: Mapping[str, str], world: World) -> None:
+@contextmanager
+def _open_worker(
+    name: str, text: str, files: Mapping[str, str], world: World
+) -> Iterator[Callable[[int], RunStatistics]]:
     protocol, _ = check(Source(name, text))
-    stack = ExitStack()
-    processes = stack.enter_context(load_processes(protocol, files))
-    _worker_context.append(
-        (protocol, processes, world, stack.enter_context(open_upgrade_setup(world, protocol)), stack)
-    )
+    monitor: Monitor | None = None  # Each run reuses the validator of the previous one.
+    with load_processes(protocol, files) as processes, open_upgrade_setup(world, protocol) as upgrade:
 
+        def run_seed(seed: int) -> RunStatistics:
+            nonlocal monitor
+            schedule = schedule_of(protocol, world, seed, _get_mixed_model(upgrade))
+            result = run(protocol, processes, world, seed, schedule, monitor, upgrade)
+            monitor = result.watch
+            return result.counted
 
-def _run_seed(seed: int) -> RunStatistics:
-    protocol, processes, world, changing, _ = _worker_context[0]
-    schedule = schedule_of(protocol, world, seed, _get_mixed_model(changing))
-    result = run(protocol, processes, world, seed, schedule, _last_watch[0] if _last_watch else None, changing)
-    _last_watch[:] = [result.watch]
-    return result.counted
+        yield run_seed

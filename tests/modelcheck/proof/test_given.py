@@ -70,7 +70,7 @@ def test_given_witness_role_is_proved_never_to_lead(size: int | None) -> None:
 def test_bmc_rejects_given_constants() -> None:
     protocol = check(Source("p.elect", RANKED))[0]
     with pytest.raises(UnprovableError, match="`given` constants"):
-        search(Setting(protocol, (2,), protocol.network, protocol.faults), Limits(2, 5.0))
+        search(Setting(protocol, (2,), protocol.network, protocol.faults), Limits(2))
 
 
 @pytest.mark.slow

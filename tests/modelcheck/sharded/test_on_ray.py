@@ -5,15 +5,17 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from oneleader.modelcheck.analysis.reductions import Reductions
+from oneleader.modelcheck.base.executor import open_workers
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.ray_cluster import ClusterError, connect_to_cluster, list_machines
-from oneleader.modelcheck.base.ray_executor import open_cluster_pool
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.engine import Explorer
 from oneleader.modelcheck.sharded.ray_pool import RayPool
 from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
@@ -106,8 +108,9 @@ class TestSearch:
 
 
 def test_sweep_survives_killed_worker_process(tmp_path: Path) -> None:
-    def begin(value: str) -> None:
-        os.environ["PREPARED"] = os.environ.get("PREPARED", "") + value
+    def open_worker():
+        os.environ["PREPARED"] = os.environ.get("PREPARED", "") + "once"
+        return nullcontext(one)
 
     def one(number: int) -> str:
         if number == 3 and not (tmp_path / "killed").exists():
@@ -117,8 +120,8 @@ def test_sweep_survives_killed_worker_process(tmp_path: Path) -> None:
             raise KeyError(number)
         return f"{os.environ['PREPARED']} {number}"
 
-    with open_cluster_pool("local", 1, begin, ("once",)) as mapped:
-        first, second = mapped(one, range(6)), mapped(one, [6, -1])
+    with open_workers(open_worker, RunContext(jobs=1), "local") as mapped:
+        first, second = mapped(range(6)), mapped([6, -1])
         assert [*first, next(second)] == [f"once {number}" for number in range(7)]
         with pytest.raises(KeyError):
             next(second)

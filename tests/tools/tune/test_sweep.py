@@ -11,6 +11,7 @@ import pytest
 
 from bench.published_experiments import generate_processes
 from oneleader.generated.raft.node import PROCESS
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.importance_sampling import Windows
 from oneleader.tools.tune.measurements import (
@@ -129,9 +130,9 @@ def test_sweep_is_independent_of_job_count() -> None:
     protocol, files = generate_processes(ordered=False)
     settings = (Setting(0.1, 0.1, 0.05, own=True), Setting(0.3, 0.1, 0.1))
     probes = [Probe(GROUND, setting, part, 3, 3, 1) for setting in settings for part in range(2)]
-    with start_workers(protocol, files, 1) as work:
+    with start_workers(protocol, files, RunContext(jobs=1)) as work:
         alone = list(work(probes))
-    with start_workers(protocol, files, 2) as work:
+    with start_workers(protocol, files, RunContext(jobs=2)) as work:
         assert list(work(probes)) == alone
     assert len({one.elections for one in alone}) == 4
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import signal
+from threading import main_thread
+
 import pytest
 import z3
 
@@ -134,8 +137,7 @@ def test_minimal_drops_irrelevant_history() -> None:
     assert minimize_state(setting, led, shows).led == frozenset({(1, 2)})
 
 
-def test_ctrl_c_that_z3_intercepts_is_raised(monkeypatch):
-    monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
-    monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "interrupted from keyboard")
+def test_ctrl_c_while_z3_is_solving_is_raised(monkeypatch):
+    monkeypatch.setattr(z3.Solver, "check", lambda _: signal.pthread_kill(main_thread().ident, signal.SIGINT))
     with pytest.raises(KeyboardInterrupt):
         found(setting_of("raft"))

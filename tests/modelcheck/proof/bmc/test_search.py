@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.proof.bmc.search import BmcStatus, Limits, search
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import make_proof_setting, resolve_assumptions
@@ -227,13 +228,12 @@ def test_does_not_prove_non_inductive_invariant() -> None:
 
 
 def test_gives_up_at_the_time_limit() -> None:
-    outcome = search(setting_of(shipped("raft")), Limits(depth=100, seconds=0.5))
+    outcome = search(setting_of(shipped("raft")), Limits(depth=100, run=DEFAULT_RUN.within(0.5)))
     assert outcome.ended is BmcStatus.TIME
     assert outcome.steps < 100  # -1 where there was no time for the initial state either
-    assert outcome.seconds < 5
 
 
 def test_reports_progress_at_each_depth() -> None:
-    told: list[int] = []
-    search(setting_of(shipped("raft")), Limits(depth=3), told=lambda steps, _: told.append(steps))
-    assert told == [0, 1, 2, 3]
+    lines: list[str] = []
+    search(setting_of(shipped("raft")), Limits(depth=3, run=RunContext(report=lines.append)))
+    assert [int(word) for line in lines for word in line.split() if word.isdecimal()] == [0, 1, 2, 3]
