@@ -127,12 +127,13 @@ def ask(
         SpecError: A variable has no bound.
     """
     # The specs may not understand each other's messages, so a node may have to catch up one term at a time.
-    options = replace(options, recovery_prover=ScheduleProver(assumes_bounds=REBASED not in options.choice.reductions))
+    assumes_bounds = REBASED not in options.choice.reductions
 
     def check_scenario(first: Protocol, second: Protocol, way: UpgradeMode, label: str) -> ScenarioResult:
         begins(label)
         cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), way)
-        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, options))
+        proving = replace(options, recovery_prover=ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas))
+        return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving))
 
     if stop:
         if len(new.kinds) > 1:

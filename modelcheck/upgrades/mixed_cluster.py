@@ -76,6 +76,8 @@ class MixedCluster:
     way: UpgradeMode
     renaming: Renaming
     """The renaming that was applied to the old spec."""
+    lemmas: Protocol | None = None
+    """`protocol` with the invariants of both specs, if they have any. These need not hold in a mixed cluster."""
 
     @property
     def check(self) -> Check:
@@ -103,7 +105,22 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, way: Upgrade
         sides, protocol, by_old=world.by_old, all_found=is_founded_anew(cluster.succession)
     )
     text = format_source(replace(source, text=f"{source.text}\n\ncheck {CHECK}: {row}\n"))
-    return replace(cluster, protocol=_compile(replace(source, text=text)))
+    source = replace(source, text=text)
+    return replace(cluster, protocol=_compile(source), lemmas=_add_invariants(source, sides))
+
+
+def _add_invariants(source: Source, sides: Sides) -> Protocol | None:
+    """Compile a mixed cluster with the invariants of both specs, or return None if there are none that fit."""
+    properties = (item for item in (*sides.new, *sides.old) if isinstance(item, syntax.PropertyItem))
+    invariants = {format_expression(item.body): item for item in properties if item.keyword == "invariant"}
+    declarations = [
+        format_declaration(replace(item, name=Word(f"lemma_{number}", NOWHERE)))
+        for number, item in enumerate(invariants.values())
+    ]
+    try:
+        return check(replace(source, text="\n\n".join([source.text, *declarations, ""])))[0] if declarations else None
+    except SpecError:
+        return None
 
 
 def build_unchecked_cluster(old: Protocol, new: Protocol, begun: tuple[Initializer, ...] = ()) -> MixedCluster:

@@ -23,7 +23,7 @@ from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Read, Self
+from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Protocol, Read, Self
 from oneleader.spec.types import NatType, ProcessType
 
 OWN_QUORUM_SECONDS = 30.0
@@ -62,6 +62,34 @@ def prove_recovers(
         return bool(lemmas) and is_proved((*known, *lemmas))
     except (UnprovableError, MissingSolverError):
         return False
+
+
+def add_verified_lemmas(model: Model, lemmas: Protocol, run: RunContext) -> Model | None:
+    """Return the model with those invariants of `lemmas` that hold within its bounds, or None if none do.
+
+    `lemmas` is the model's protocol with further invariants.
+    """
+    if find_unschedulable(model.protocol, model.network):
+        return None
+    known = model.protocol.properties
+    candidates = [claim for claim in lemmas.properties if claim.name not in {other.name for other in known}]
+    candidates = [claim for claim in candidates if not observes_network((claim,))]
+    defined = {definition.name for definition in model.protocol.definitions}
+    definitions = (*model.protocol.definitions, *(extra for extra in lemmas.definitions if extra.name not in defined))
+    while candidates:
+        protocol = replace(model.protocol, definitions=definitions, properties=(*known, *candidates))
+        names = frozenset(claim.name for claim in candidates)
+        exploration = explore(replace(model, protocol=protocol, only=names), Options().with_run(run))
+        if exploration.is_interrupted:
+            raise KeyboardInterrupt
+        run.check()
+        if exploration.answer is Answer.HOLDS:
+            return replace(model, protocol=protocol, only=None if model.only is None else model.only | names)
+        violation = exploration.trace.violation if exploration.trace is not None else None
+        if violation is None or violation.property not in names:
+            return None
+        candidates = [claim for claim in candidates if claim.name != violation.property]
+    return None
 
 
 def _verify_all_invariants(model: Model, run: RunContext) -> Model:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import Property, Protocol
 
 
 @immutable
@@ -15,11 +15,17 @@ class ScheduleProver:
     Attributes:
         assumes_bounds: Whether a proof may assume the bounds of the check. That allows a recovery whose length depends
             on the gap between two terms. It is unsound with rebased numbers, where a bound limits only such gaps.
+        lemmas: The checked protocol with further invariants. If the proof fails without them, it uses those that a
+            search confirms within the bounds.
     """
 
     assumes_bounds: bool = False
+    lemmas: Protocol | None = None
 
     def __call__(self, model: Model, claim: Property, run: RunContext = DEFAULT_RUN) -> bool:
-        from oneleader.modelcheck.proof.recovery.bounded import prove_recovers
+        from oneleader.modelcheck.proof.recovery.bounded import add_verified_lemmas, prove_recovers
 
-        return prove_recovers(model, claim, assumes_bounds=self.assumes_bounds, run=run)
+        if prove_recovers(model, claim, assumes_bounds=self.assumes_bounds, run=run):
+            return True
+        extended = None if self.lemmas is None else add_verified_lemmas(model, self.lemmas, run)
+        return extended is not None and prove_recovers(extended, claim, assumes_bounds=self.assumes_bounds, run=run)
