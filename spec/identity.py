@@ -81,7 +81,7 @@ RELEASED: Final[Mapping[str, tuple[str, ...]]] = {
 
 COMPATIBLE: Final[Mapping[str, str]] = {
     # members
-    "1:f8874fc8dc31573c463b3a19ae0ed7929f6c60e7d185fed227313dc45ae35cb7": (
+    "1:5c38e75ae1d4b8e066efed2a56cae31e3836a3c0c3bdae83616fe3c7ee225d5e": (
         "1:152050f7ba683b66cd2a1f06c4b94c03b3898f839ae8a899b3d58c8771fff72d"
     ),
     # members, as in 0.2.0
@@ -116,7 +116,7 @@ COMPATIBLE: Final[Mapping[str, str]] = {
 """The released identity under which a changed built-in spec still runs, by the identity of each later version.
 
 `redis_sentinel` has only gained an input. The others only send more messages of the existing types: a sole member
-answers itself, and the membership specs report their term to a node that is behind. Their networks may lose messages,
+answers itself, and the membership specs can report their term to another node. Their networks may lose messages,
 so every run of a cluster that mixes the versions is also a run of the latest one.
 """
 

@@ -24,7 +24,7 @@ from oneleader.spec.typecheck import check, load
 from tests.runtime.node_support import SECONDS
 from tests.support.ports import free_ports
 
-TERM_REPORT = re.compile(r"^(action tell_term|on ask.* if t <= term):\n(    .*\n)+", re.MULTILINE)
+TERM_REPORT = re.compile(r"^(input tell_term.*|on ask.* if t <= term):\n(    .*\n)+", re.MULTILINE)
 
 
 def configure(process, directory: Path, ports, number=1, **more):

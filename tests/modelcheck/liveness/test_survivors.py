@@ -128,8 +128,6 @@ def test_initial_members_are_not_symmetric_with_joiners(native: bool) -> None:
 @pytest.mark.slow
 def test_early_removal_notice_blocks_election() -> None:
     text, row = list_builtin_specs()["members"].read_text(encoding="utf-8"), "4 nodes, term <= 1, version <= 1"
-    # Unsolicited term reports play no part in this bug, and their graph for four members does not fit in memory.
-    text = changed(text, ("action tell_term:\n    for n in node:\n        send newer(term) to n\n", ""))
     assert recovered(model(text, row), "somebody_leads").holds
     told_at_once = changed(text, ("for n in m - {self}:", "for n in node - {self}:"))
     found = recovered(model(told_at_once, row), "somebody_leads")
