@@ -83,6 +83,8 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
             f"recovery proved for {_format_sizes(pair, claim.sizes)}, if the inherited properties hold: "
             f"{describe_property(pair.full, claim.name)}"
         )
+        if missing := tuple(size for size in refinement.proved if size not in claim.sizes):
+            yield f"  not proved for {_format_sizes(pair, missing)}; if the solver timed out, a larger --time helps"
     if refinement.recovery:
         yield f"  {DISCLAIMER}"
     if refinement.not_decided:

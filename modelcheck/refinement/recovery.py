@@ -6,10 +6,11 @@ inherited. The others are proved here to be inductive relative to those.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
 from oneleader.modelcheck.proof.encode.setting import Setting
@@ -31,9 +32,7 @@ TEMPLATE = "production_members"
 """The built-in spec whose stored clauses are tried for every spec in which they are well-typed."""
 
 
-def prove_recovery(
-    pair: Pair, sizes: Sequence[int], seconds: float, notify: Callable[[str], None]
-) -> tuple[Recovery, ...]:
+def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunContext) -> tuple[Recovery, ...]:
     """Return the `recovers` properties that are proved for any of the sizes, at which refinement must be proved."""
     goals = [claim.name for claim in list_recovers(pair.full)]
     if not goals or find_unschedulable(pair.full, pair.full.network):
@@ -44,13 +43,15 @@ def prove_recovery(
 
     def instantiate(size: int | None) -> tuple[Setting, Sequence[Claim]]:
         if size not in instances:
-            notify(f"proving that {size} nodes can recover")
+            run.report(f"proving that {size} nodes can recover")
             instances[size] = _build_invariant(make_untimed_setting(protocol, size), inherited)
         return instances[size]
 
     results = []
     for goal in goals:
-        proved = tuple(proof.size for proof in prove_goal(instantiate, goal, sizes, seconds) if proof.size is not None)
+        proved = tuple(
+            proof.size for proof in prove_goal(instantiate, goal, sizes, seconds, run) if proof.size is not None
+        )
         if proved:
             results.append(Recovery(goal, proved))
     return tuple(results)

@@ -46,7 +46,7 @@ def _check_refinement(
     try:
         result = check_refinement(build_refinement_mapping(full, core), sizes, request.seconds, context)
         if request.recovery and result.answer is Answer.HOLDS:
-            result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, context.report))
+            result = replace(result, recovery=prove_recovery(result.pair, sizes, request.seconds, context))
     except RefinementMappingError as error:
         fail(f"{full.name} cannot be mapped to {core.name}: " + "\n  and ".join(error.reasons))
     except UnprovableError as error:

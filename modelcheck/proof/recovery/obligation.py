@@ -9,10 +9,16 @@ from weakref import WeakKeyDictionary
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.claims import Claim, claim_from_expression
-from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_is_quorum, encode_leadership
+from oneleader.modelcheck.proof.encode.expressions import (
+    Scope,
+    encode_condition,
+    encode_expression,
+    encode_is_quorum,
+    encode_leadership,
+)
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view
-from oneleader.modelcheck.proof.encode.values import Members
+from oneleader.modelcheck.proof.encode.values import Members, as_term
 from oneleader.modelcheck.proof.recovery.grounding import ground
 from oneleader.modelcheck.proof.recovery.rounds import SymbolicRounds
 from oneleader.modelcheck.proof.recovery.schedule import (
@@ -27,8 +33,11 @@ from oneleader.modelcheck.proof.recovery.schedule import (
 from oneleader.modelcheck.proof.recovery.smtlib import write_query
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.source import NOWHERE
+from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.types import NatType, ProcessType
 
 Side = tuple[int, ...] | None
 """The numbers of the survivors. For any number of nodes, it is None: the goal says who survives."""
@@ -83,6 +92,24 @@ def list_sides(setting: Setting, goal: str) -> list[Side]:
     return list(sides if kind.ordered else dict.fromkeys(tuple(range(len(side))) for side in sides))
 
 
+def _find_compared_pair(protocol: ir.Protocol) -> tuple[ir.Read, ir.Read] | None:
+    """Return the first two numbers of a process that a handler compares as a pair, such as `(config_term, version)`."""
+    for part in walk_nodes(protocol.handlers):
+        if isinstance(part, ir.Logical) and isinstance(part.right, ir.Logical) and part.connective is ir.Connective.OR:
+            major, minor = _find_compared_number(part.left), _find_compared_number(part.right.right)
+            if major is not None and minor is not None and major != minor:
+                return major, minor
+    return None
+
+
+def _find_compared_number(condition: ir.Expression) -> ir.Read | None:
+    """Return the right operand of a comparison if it is a `nat` variable of the running process."""
+    operand = condition.right if isinstance(condition, ir.Compare) else None
+    if isinstance(operand, ir.Read) and isinstance(operand.process, ir.Self) and operand.type == NatType():
+        return operand
+    return None
+
+
 class RecoveryObligation:
     """The formulas for one goal and one group of survivors. All survivors are assumed to be up."""
 
@@ -119,9 +146,8 @@ class RecoveryObligation:
         facts = list(self._facts)
         coordinators = [self._processes[index] for index in self.list_coordinators(strategy)] or [self._any_coordinator]
         if len(coordinators) == 1 and self.rounds.setting.protocol.leader is not None:
-            # Some survivor has the greatest token. At a fixed size, symmetry lets us call it the first one.
-            greatest = self._token(coordinators[0])
-            facts.append(self.rounds.all_survivors(lambda p: logic.at_most(self._token(p), greatest)))
+            # Some survivor has the highest rank. At a fixed size, symmetry lets us call it the first one.
+            facts.append(self.rounds.all_survivors(lambda p: self._ranks_at_most(p, coordinators[0])))
         failures = [
             logic.negation(self._succeeds(schedule, c)) for schedule in strategy.schedules for c in coordinators
         ]
@@ -163,6 +189,34 @@ class RecoveryObligation:
             return logic.number(0)
         return encode_leadership(self.rounds.setting, self.rounds.before, process)[1]
 
+    def _ranks_at_most(self, process: logic.Term, other: logic.Term) -> logic.Term:
+        """Compare two processes by token, or by configuration and then membership if each has its own quorums.
+
+        Any total preorder is sound. With per-process quorums, the survivor with the greatest token may not be a member.
+        """
+        setting = self.rounds.setting
+        has_own_quorums = self.claim is not None and self.claim.quorum_is_own
+        pair = _find_compared_pair(setting.protocol) if has_own_quorums else None
+        if pair is None:
+            return logic.at_most(self._token(process), self._token(other))
+        (major, minor), (other_major, other_minor) = (
+            [as_term(encode_expression(read, Scope(setting, self.rounds.before, p, {}))) for read in pair]
+            for p in (process, other)
+        )
+        ranks = logic.implication(self._is_member(process), self._is_member(other))
+        for left, right in ((minor, other_minor), (major, other_major)):
+            ranks = logic.disjunction((logic.less(left, right), logic.conjunction((logic.equal(left, right), ranks))))
+        return ranks
+
+    def _is_member(self, process: logic.Term) -> logic.Term:
+        """Return whether a process is in each of its own member sets."""
+        setting, me = self.rounds.setting, ir.Self(ProcessType(self._kind.name))
+        member_sets = (
+            ir.Read(me, variable.name, variable.type) for variable in find_founder_variables(setting.protocol)
+        )
+        scope = Scope(setting, self.rounds.before, process, {})
+        return logic.conjunction(encode_condition(ir.Member(me, members), scope) for members in member_sets)
+
     def _encode_facts(self, setting: Setting, invariant: Iterable[Claim]) -> Iterator[logic.Term]:
         """Yield what is known about the state in which a schedule starts."""
         before = base_view(setting)
@@ -171,22 +225,29 @@ class RecoveryObligation:
             yield from _encode_clauses(setting, claim, last_leader)
         if setting.crashes:
             yield self.rounds.all_survivors(lambda p: before(f"{self._kind.name}/up", (p,)))
-        # If no group is a quorum, the whole cluster must recover, so nothing is assumed about that side.
-        if self.claim is not None and self.claim.quorum_is_own and len(self.side or ()) < len(self._processes):
-            yield self._encode_own_quorums(setting)
+        if self.claim is not None and self.claim.quorum_is_own:
+            yield from self._encode_minimal_quorum(setting)
         if setting.protocol.leader is not None:
             yield logic.disjunction(
                 (logic.equal(GREATEST_TOKEN, logic.number(-1)), before("led", (last_leader, GREATEST_TOKEN)))
             )
             yield logic.negation(self._has_leader(self.rounds.start, is_new=True))
 
-    def _encode_own_quorums(self, setting: Setting) -> logic.Term:
-        """Return the condition that every survivor regards the survivors as a quorum."""
+    def _encode_minimal_quorum(self, setting: Setting) -> Iterator[logic.Term]:
+        """Yield the conditions of `is_least_quorum`: the survivors are a minimal set that each regards as a quorum."""
         quorum = find_local_quorum(setting.protocol)
-        assert quorum is not None
-        argument = {quorum.parameters[0].identity: Members(self._kind.name, self._survives)}
-        before = base_view(setting)
-        return self.rounds.all_survivors(lambda p: encode_condition(quorum.body, Scope(setting, before, p, argument)))
+        assert quorum is not None and self.side is not None
+        survivors = [self._processes[index] for index in self.side]
+
+        def is_quorum(group: Sequence[logic.Term]) -> logic.Term:
+            members = Members(self._kind.name, lambda p: logic.disjunction(logic.equal(p, other) for other in group))
+            scopes = (Scope(setting, base_view(setting), p, {quorum.parameters[0].identity: members}) for p in group)
+            return logic.conjunction(encode_condition(quorum.body, scope) for scope in scopes)
+
+        if len(survivors) < len(self._processes):  # If no group is a quorum, the whole cluster must recover.
+            yield is_quorum(survivors)
+        if len(survivors) > 1:
+            yield from (logic.negation(is_quorum(group)) for group in combinations(survivors, len(survivors) - 1))
 
     def _has_leader(self, view: View, *, is_new: bool) -> logic.Term:
         return self.rounds.some_survivor(lambda p: self._leads(view, p, is_new=is_new))

@@ -47,7 +47,8 @@ Schedule = tuple[Round, ...]
 class Strategy:
     """Schedules of which at least one reaches the goal from every state.
 
-    The coordinator is the survivor with the greatest token, unless `any_coordinator` allows a choice in each state.
+    The coordinator is the survivor with the greatest token, or with the newest configuration if the members change.
+    `any_coordinator` allows a choice in each state instead.
     """
 
     schedules: tuple[Schedule, ...]

@@ -44,8 +44,6 @@ def synthesize(
     first = Strategy(tuple(hints) or ((),))  # the empty schedule excludes states that already satisfy the goal
     second = replace(first, any_coordinator=True)
     is_different = obligation.list_coordinators(first) != obligation.list_coordinators(second)
-    if obligation.claim is not None and obligation.claim.quorum_is_own:
-        return _extend(obligation, second, seconds, run)  # The survivor with the greatest token may not be a member.
     return _extend(obligation, first, seconds, run) or (
         _extend(obligation, second, seconds, run) if is_different else None
     )

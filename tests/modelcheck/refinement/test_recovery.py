@@ -5,6 +5,7 @@ import pytest
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.refinement.pair import build_refinement_mapping
 from oneleader.modelcheck.refinement.recovery import prove_recovery
@@ -21,13 +22,17 @@ SILENT = FULL.replace("    send newer(term) to pre_candidate\n", "    pass\n")
 
 
 def prove(full, sizes, core=CORE):
-    return prove_recovery(build_refinement_mapping(protocol(full), protocol(core)), sizes, 600, lambda _: None)
+    return prove_recovery(build_refinement_mapping(protocol(full), protocol(core)), sizes, 600, DEFAULT_RUN)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", [3, *(pytest.param(size, marks=pytest.mark.exhaustive) for size in (4, 5))])
-def test_every_quorum_can_elect(size):
-    assert prove(FULL, [size]) == (Recovery("a_leader_is_followed", (size,)),)
+def test_every_quorum_can_elect():
+    assert prove(FULL, [3, 4, 5]) == (Recovery("a_leader_is_followed", (3, 4, 5)),)
+
+
+@pytest.mark.slow
+def test_dead_end_is_found_with_five_nodes():
+    assert prove(SILENT, [5]) == ()
 
 
 @pytest.mark.slow

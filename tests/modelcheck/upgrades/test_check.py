@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.recovery.bounded import add_verified_lemmas
+from oneleader.modelcheck.search.checks import Options, build_models, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.modelcheck.upgrades.as_text import report
@@ -151,3 +153,14 @@ def test_full_restart_that_prevents_election_is_violation() -> None:
     new = USED.replace("not leads:\n    used := true", "not leads and not used:\n    used := false")
     found = ask(protocol(USED), protocol(new), World(), Options(), back=False, freely=False, stop=True)
     assert get_violated_property(found.out) == "somebody_can_lead"
+
+
+@pytest.mark.slow
+def test_recovery_proof_assumes_only_invariants_that_hold_in_the_mixed_cluster() -> None:
+    old = protocol(VOTES + "\ninvariant untrue: term == 0\n")
+    new = protocol(VOTES + "\ninvariant leaders_have_a_term: leads implies term > 0\n")
+    cluster = build_mixed_cluster(old, new, World(within="3 nodes, term <= 1"), UpgradeMode.ONCE)
+    (model,) = build_models(cluster.protocol, cluster.check, Options())
+    extended = add_verified_lemmas(model, cluster.lemmas, DEFAULT_RUN)
+    assert len(cluster.lemmas.properties) == len(model.protocol.properties) + 2
+    assert [claim.name for claim in extended.protocol.properties] == [SOMEBODY_CAN_LEAD, "lemma_0"]
