@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import assert_never
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
@@ -12,10 +13,9 @@ from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_un
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
-from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS
-from oneleader.modelcheck.proof.result import Proof, describe_proof_claims
+from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
+from oneleader.modelcheck.proof.result import Proof, RecoveryGap, describe_proof_claims
 from oneleader.modelcheck.proof.scope import describe_sizes
-from oneleader.modelcheck.proof.size_problem import NOT_COVERED
 from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT
 from oneleader.modelcheck.proof.statements import extract_claim_names, format_fault_kinds
 from oneleader.modelcheck.proof.verdict_json import HOLDS, NOT_CONFIRMED, WRONG, recheck_answer
@@ -44,13 +44,14 @@ def describe_proof(
 ) -> Iterator[str]:
     """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas."""
     is_violated = wrong is not None and wrong.is_real
-    if verbose and not is_violated:
+    has_proof = not is_violated or proof.proved  # Safety can be proved although a liveness property is violated.
+    if verbose and has_proof:
         yield from _describe_in_full(proof)
     yield format_heading(proof.original)
-    if not is_violated:
+    if has_proof:
         yield from format_table([row for part in proof.parts for row in _list_size_rows(part)])
     yield ""
-    yield from format_section("Proved", () if is_violated else _list_proved(proof))
+    yield from format_section("Proved", _list_proved(proof) if has_proof else ())
     recovered = [(recovery.goal, recovery.size) for recovery in proof.recovery]
     yield from format_section(
         "Recovery", _list_recovery(recovered, lambda name: format_property_list(proof.original, [name]))
@@ -60,11 +61,11 @@ def describe_proof(
     yield from format_section("Timers", describe_timers(proof.original))
     yield from format_section("Not covered", _list_gaps(proof, wrong))
     yield from format_section("Warning", (warning.strip() for warning in warnings))
-    if is_violated:
+    if not has_proof:
         yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes))
     else:
         yield from format_section("Method", _describe_method(proof, seconds, verbose))
-        yield from format_section("Problem", _list_problems(proof, wrong))
+        yield from format_section("Problem", _list_problems(proof, None if is_violated else wrong))
         yield from format_section("Next step", _list_next_steps(proof, wrong))
         if wrong is not None and wrong.suggestion is not None:
             yield from _describe_suggestion(proof.original, wrong.suggestion)
@@ -124,7 +125,8 @@ def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
 
 def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     faults, clocks = proof.faults, proof.setting(None).protocol.clocks
-    if wrong is not None and wrong.is_real and wrong.trace is not None:  # its property may be stated with fewer faults
+    if wrong is not None and wrong.is_real and wrong.trace is not None and not proof.proved:
+        # The violated property may be stated with fewer faults.
         faults, clocks = wrong.trace.model.faults, wrong.trace.model.protocol.clocks
     own = proof.original.network
     is_worse = includes_own_network(proof.original, proof.assumptions)
@@ -133,7 +135,7 @@ def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
     common = time_to_json(clocks, faults)
     yield from common
-    for part in () if wrong is not None and wrong.is_real else proof.beside:
+    for part in () if wrong is not None and wrong.is_real and not proof.proved else proof.beside:
         timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
         yield from (line + _describe_restriction(part) for line in timing if line not in common)
 
@@ -154,9 +156,28 @@ def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     missing = [size.description for size in proof.sizes if size.size not in electing]
     if missing and proof.original.leader is not None:
         yield "whether a surviving quorum can elect a leader" + (f", for {'; '.join(missing)}" if electing else "")
+        if proof.recovery_gap is not None:
+            yield f"  {_explain_recovery_gap(proof, proof.recovery_gap)}"
     if others := [name for name in names if name not in provable | partly_proved]:
         yield NEEDS_CHECK
         yield from (f"  {describe_property(proof.original, name)}" for name in others)
+
+
+def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
+    match gap:
+        case RecoveryGap.UNSUPPORTED:
+            # The proof may assume a weaker network than the requested one.
+            other = "properties that exclude faults" if proof.beside else "a network that preserves message order"
+            return f"because recovery proofs do not support {find_unsupported(proof.protocol, proof.network) or other}"
+        case RecoveryGap.OUT_OF_TIME:
+            return "because the recovery proof ran out of time; allow more with --recovery-time"
+        case RecoveryGap.NO_SCHEDULE:
+            return (
+                "because no schedule of timeouts, actions and deliveries was proved to elect one from every state; "
+                "to look for a dead end, run `oneleader check` with a `recovers NAME with a quorum` property"
+            )
+        case _:
+            assert_never(gap)
 
 
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
@@ -239,7 +260,12 @@ def _describe_missing_clause(proof: Proof, wrong: ProofFailure | None) -> Iterat
 
 def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
-        if not part.shown and part.was_out_of_time:
+        if not part.shown and not part.is_searchable:
+            yield "Rewrite the construct. Replace `term + skip` with `if skip == 1: ... else: ...`, for example."
+            continue
+        if not part.shown and part.original.timed and (part.was_out_of_time or part.unproved):
+            yield "The search finds no clauses about clocks. For examples, run `oneleader specs lease --copy FILE`."
+        elif not part.shown and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
             if wrong is None or wrong.suggestion is None:
                 yield "To see which clauses are missing without waiting for the search, use --no-search."
@@ -254,7 +280,7 @@ def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
             yield from _describe_missing_clause(proof, wrong)
         if not part.shown and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
-        if any(size.refused.startswith(NOT_COVERED) for size in part.sizes):
+        if any(size.is_unsupported for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
 
 
@@ -270,18 +296,17 @@ def _find_counted_majority(protocol: Protocol) -> int | None:
 def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
     name = proof.original.name
     if wrong is not None and wrong.is_real:
-        return f"{name}: violated ({format_violation(wrong.reason)})"
+        safety = f"; {describe_safety(proof)}" if proof.proved else ""
+        return f"{name}: violated ({format_violation(wrong.reason)}){safety}"
     # A size counts as proved only if every property is proved for it.
     open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
     proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])
     unknown = _join_sizes([size.description for size in proof.sizes if size.size in open_sizes])
     exclusive = _summarize_exclusivity(proof.guarantees)
     if proof.proved:
-        general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
         recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
-        safety = _summarize_safety(proof, _join_sizes(general) or proved)
         return (
-            f"{name}: proved {safety}"
+            f"{name}: {describe_safety(proof)}"
             + (f", and {exclusive}" if exclusive else "")
             + (f"; {recovery}" if recovery else "")
         )
@@ -296,13 +321,15 @@ def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
     return ""
 
 
-def _summarize_safety(proof: Proof, sizes: str) -> str:
-    """Say what is proved. That need not make the spec safe, because it may leave out a property or some faults."""
+def describe_safety(proof: Proof) -> str:
+    """Say what a complete proof shows. It need not make the spec safe, because it may omit a property or faults."""
+    general = [size.description for size in proof.sizes if size.size is None]  # It includes the fixed sizes.
+    sizes = _join_sizes(general or [size.description for size in proof.sizes])
     names = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
     if names <= {FAILURE}:
-        return f"free of runtime errors for {sizes} (the spec has no safety property)"
+        return f"proved free of runtime errors for {sizes} (the spec has no safety property)"
     excluded = format_fault_kinds(frozenset(kind for part in proof.beside for kind in part.without))
-    return f"the safety properties for {sizes}" + (f" (some of them without {excluded})" if excluded else "")
+    return f"proved the safety properties for {sizes}" + (f" (some of them without {excluded})" if excluded else "")
 
 
 def _join_sizes(descriptions: Sequence[str]) -> str:

@@ -47,6 +47,7 @@ class ProofOptions:
     search: bool = True
     seconds: float = 10.0
     search_seconds: float = 600.0
+    recovery_seconds: float = 600.0
     search_deadline: float = math.inf
     """The value of `time.monotonic()` at which all searches end. `start_clock` sets it."""
 
@@ -71,6 +72,7 @@ class Attempts:
         unfinished: The best intermediate result, which is reported if the time runs out during a proof.
         explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
         limits: A description of each limit that kept a search from considering the whole spec.
+        is_searchable: False if the spec has a construct that no search supports.
     """
 
     protocol: Protocol
@@ -82,6 +84,7 @@ class Attempts:
     unfinished: Proof | None = None
     explain_failure: Callable[[], ProposedInvariant] | None = None
     limits: list[str] = field(default_factory=list)
+    is_searchable: bool = True
 
     @property
     def is_finished(self) -> bool:

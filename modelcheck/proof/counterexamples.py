@@ -31,8 +31,10 @@ from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
 
 PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
+SHALLOW_SEARCH_STATES = 100_000
+"""The limit of the search with one more process before inference. It takes less time than its compilation."""
 UNSUPPORTED_SECONDS = 10.0
-"""The time spent looking for a counterexample when the only obstacle is a size that the encoding does not support."""
+"""The time spent looking for a counterexample when the only obstacle is something that the prover does not support."""
 MIN_CTI_SECONDS = 3.0
 """The time for drawing a counterexample to induction, even if the searches have used up theirs."""
 CTI_SIZE = 3
@@ -85,6 +87,8 @@ class ProofFailure:
     suggestion: Suggestion | None = None
     sizes: tuple[int, ...] = ()
     """The number of processes of each type with which a check found the violation."""
+    is_liveness: bool = False
+    """Whether the violated property is a liveness property, so that the safety properties may still hold."""
 
 
 class FailedProof:
@@ -101,8 +105,8 @@ class FailedProof:
         self.open_fixed_size = next((size.size for size in sizes if not size.proved and size.size is not None), None)
         now = time.monotonic()
         self.deadline = options.start_clock().search_deadline if options.search else now + options.search_seconds
-        if all(size.proved or size.is_unsupported for size in sizes):
-            # No obligation failed, so nothing suggests that the spec is wrong.
+        if not proof.is_searchable or all(size.proved or size.is_unsupported for size in sizes):
+            # No inferred invariant failed, so nothing suggests that the spec is wrong.
             self.deadline = min(self.deadline, now + UNSUPPORTED_SECONDS)
 
     def extend_deadline(self) -> float:
@@ -139,6 +143,13 @@ def list_larger_checks(protocol: Protocol, requested: Sequence[int | None]) -> l
     larger = [enlarge_check(protocol, check) for check in protocol.checks]
     largest = MAX_SIZE if None in requested else max(size for size in requested if size is not None)
     return [check for check in larger if all(max(row.sizes[0]) <= largest for row in check.rows)]
+
+
+def list_shallow_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
+    """Return the first of `list_larger_checks`, unless one of the spec's own checks has as many processes."""
+    checked = {sizes for check in protocol.checks for row in check.rows for sizes in row.sizes}
+    first = list_larger_checks(protocol, requested)[:1]
+    return [check for check in first if not checked.issuperset(row.sizes[0] for row in check.rows)]
 
 
 def enlarge_check(protocol: Protocol, check: Check) -> Check:
@@ -186,18 +197,19 @@ def explore_requested_sizes(
     run: RunContext,
     checks: Sequence[Check] | None = None,
     on_verdict: Callable[[Verdict], None] = lambda _: None,
+    max_states: int = 0,
 ) -> ProofFailure | None:
     """Run `checks` as `explore_checks` does, but return only a violation with one of the requested sizes.
 
     A check that fails with another size runs again with the requested ones, because most bugs affect many sizes.
     """
     if None in requested:
-        return explore_checks(proof, seconds, run, checks, on_verdict)
+        return explore_checks(proof, seconds, run, checks, on_verdict, max_states=max_states)
     sizes = tuple(
         tuple(n or 0 for n in expand_size(proof.original, size)) for size in sorted(n or 0 for n in requested)
     )
     for check in proof.original.checks if checks is None else checks:
-        violation = explore_checks(proof, seconds, run, [check], on_verdict)
+        violation = explore_checks(proof, seconds, run, [check], on_verdict, max_states=max_states)
         if violation is not None and violation.sizes not in sizes:
             resized = replace(check, rows=tuple(dict.fromkeys(replace(row, sizes=sizes) for row in check.rows)))
             violation = explore_checks(proof, seconds, run, [resized])
@@ -213,25 +225,27 @@ def explore_checks(
     checks: Sequence[Check] | None = None,
     on_verdict: Callable[[Verdict], None] = lambda _: None,
     only: frozenset[str] | None = None,
+    max_states: int = 0,
 ) -> ProofFailure | None:
     """Run `checks` (by default the spec's own) and return the first violation.
 
     Each verdict is passed to `on_verdict`. If `only` is given, it names the properties to check.
-    Raises like `run.check`.
+    With `max_states`, the searches are shallow and check only safety. Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.base.outcome import Limits
     from oneleader.modelcheck.search.checks import Options, run_check
-    from oneleader.modelcheck.search.engines import EngineUnavailableError
+    from oneleader.modelcheck.search.engines import Choice, EngineUnavailableError
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None
-    limits = Limits(threads=run.jobs, seconds=seconds, run=run.quiet())
-    options = Options(limits, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
+    limits = Limits(threads=run.jobs, seconds=seconds, max_states=max_states, run=run.quiet())
+    choice = Choice(reduced_after=None) if max_states else Choice()
+    options = Options(limits, choice, network=proof.network, faults=faults, only=only, recovery_prover=ScheduleProver())
     for check in proof.original.checks if checks is None else checks:
         protocol = proof.original
-        if proof.network == protocol.network and any(row.kept for row in check.rows):
-            # The proof needs the network faults that this check disables, but liveness is not claimed under them.
+        # The proof needs the network faults that a check may disable, but liveness is not claimed under them.
+        if max_states or (proof.network == protocol.network and any(row.kept for row in check.rows)):
             safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
             protocol = replace(protocol, properties=safety)
         try:
@@ -243,7 +257,14 @@ def explore_checks(
         for exploration in verdict.explorations:
             if exploration.answer is Answer.VIOLATED:
                 violated = tuple(item.name for item in exploration.properties if item.result is Result.VIOLATED)
-                return ProofFailure(exploration.trace, verdict.reason, True, violated, sizes=exploration.model.sizes)
+                return ProofFailure(
+                    exploration.trace,
+                    verdict.reason,
+                    is_real=True,
+                    violated=violated,
+                    sizes=exploration.model.sizes,
+                    is_liveness=bool(exploration.liveness),
+                )
         run.check()
     return None
 

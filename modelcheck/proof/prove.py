@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
-from oneleader.modelcheck.proof import counterexamples, own_clauses
+from oneleader.modelcheck.proof import counterexamples, own_clauses, searches
 from oneleader.modelcheck.proof.attempts import (
     Attempts,
     count_proved_sizes,
@@ -24,13 +25,14 @@ from oneleader.modelcheck.proof.attempts import (
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.recovery.schedule import list_recovers
-from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.recovery.schedule import find_unsupported, list_recovers
+from oneleader.modelcheck.proof.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
-from oneleader.modelcheck.proof.solvers import require_solvers, z3_version
+from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers, z3_version
 from oneleader.modelcheck.proof.statements import format_fault_kinds
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.modelcheck.proof.suggestions import suggest_clauses
@@ -39,6 +41,9 @@ from oneleader.spec.protocol import Check, Protocol
 
 Conclusion = tuple[Proof, ProofFailure | None]
 """A proof, which may be incomplete, and a counterexample or other reason why it is."""
+
+SEARCH_SECONDS_AFTER_VIOLATION = 30.0
+"""The time for finding an invariant once a liveness violation has decided the answer."""
 
 
 @dataclass
@@ -49,7 +54,9 @@ class ProofTask:
         original: The spec as the user wrote it.
         protocol: The spec with the user's additional clauses.
         use_stored: Whether to try stored invariants, and to store the one that is found.
+        on_safety: Receives the proof as soon as the safety properties are proved, before that of recovery starts.
         verdicts: The verdicts of the spec's checks.
+        liveness_failure: A violation of a liveness property, after which only safety is still proved.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
         partial_proofs: The proofs from stored invariants that leave a size open.
     """
@@ -58,7 +65,9 @@ class ProofTask:
     protocol: Protocol
     options: ProofOptions
     use_stored: bool
+    on_safety: Callable[[Proof], None] = lambda _: None
     verdicts: list[Verdict] = field(default_factory=list)
+    liveness_failure: ProofFailure | None = None
     stored_proof: Proof | None = None
     partial_proofs: list[Proof] = field(default_factory=list)
 
@@ -77,7 +86,7 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Rea
     proof = own_clauses.prove_from_stored(task.protocol, task.options, run, previous, task.partial_proofs.append)
     if proof is None:
         return Reason.INCONCLUSIVE
-    task.stored_proof = add_recovery(proof, task.options, run)
+    task.stored_proof = _add_recovery(task, proof, run)
     # The answer must not depend on an earlier run, so its invariant replaces only the search.
     if proof.found == previous or _needs_more_checks(task.stored_proof, task.verdicts):
         return Reason.INCONCLUSIVE
@@ -87,6 +96,28 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Rea
 def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
     """Clauses about messages disable reductions, so these larger checks run without the user's clauses."""
     return _refute(task, task.original, task.original.checks[1:], run)
+
+
+def _search_for_shallow_bug(task: ProofTask, run: RunContext) -> Conclusion | Reason:
+    """Look for a bug that needs one more node than the checks have. Inference would fail on it only after minutes."""
+    checks = _list_shallow_checks(task)
+    return _refute(replace(task, verdicts=[]), task.original, checks, run, counterexamples.SHALLOW_SEARCH_STATES)
+
+
+def _list_shallow_checks(task: ProofTask) -> list[Check]:
+    return counterexamples.list_shallow_checks(task.original, task.options.sizes)
+
+
+def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
+    """Add a complete safety proof to the violation if one is found quickly. The answer does not depend on it."""
+    protocol = task.protocol
+    options = replace(task.options, search_seconds=min(task.options.search_seconds, SEARCH_SECONDS_AFTER_VIOLATION))
+    proof = task.stored_proof
+    with suppress(MissingSolverError, UnprovableError):
+        if proof is None and task.use_stored:
+            proof = own_clauses.prove_from_stored(protocol, options, run)
+        proof = proof or prove(protocol, options, run)
+    return proof if proof and proof.proved else make_unattempted_proof(protocol, options), task.liveness_failure
 
 
 def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
@@ -106,7 +137,7 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
     if proof.was_out_of_time:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
-        proof = add_recovery(proof, options, run)
+        proof = _add_recovery(task, proof, run)
         if _may_reuse(task, run) and proof.found:
             save_invariant(protocol, format_clauses(proof.found))
         return proof, None
@@ -116,7 +147,7 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
     if failure is not None:
         failure = replace(failure, suggestion=suggest_clauses(failure, options, run))
     is_final = proof.was_out_of_time or (failure is not None and failure.is_real)
-    return proof if is_final else add_recovery(proof, options, run), failure
+    return proof if is_final else _add_recovery(task, proof, run), failure
 
 
 def _after_half_the_search_time(task: ProofTask) -> float:
@@ -133,12 +164,23 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
     Strategy(
         "looking for a stored invariant",
         _try_stored_invariants,
-        applies=lambda task: task.options.search and task.use_stored,
+        applies=lambda task: task.options.search and task.use_stored and not task.liveness_failure,
     ),
     Strategy(
         "running the spec's other checks",
         _run_other_checks,
-        applies=lambda task: task.options.search and len(task.original.checks) > 1,
+        applies=lambda task: task.options.search and not task.liveness_failure and len(task.original.checks) > 1,
+        deadline=_after_half_the_search_time,
+    ),
+    Strategy(
+        "a liveness property is violated; proving the safety properties anyway",
+        _prove_only_safety,
+        applies=lambda task: task.liveness_failure is not None,
+    ),
+    Strategy(
+        "looking for a shallow bug with one more process",
+        _search_for_shallow_bug,
+        applies=lambda task: task.options.search and task.stored_proof is None and bool(_list_shallow_checks(task)),
         deadline=_after_half_the_search_time,
     ),
     Strategy("proving the safety properties", _prove_by_induction),
@@ -153,13 +195,34 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
     return conclusion
 
 
-def _refute(task: ProofTask, protocol: Protocol, checks: Sequence[Check], run: RunContext) -> Conclusion | Reason:
+def _refute(
+    task: ProofTask, protocol: Protocol, checks: Sequence[Check], run: RunContext, max_states: int = 0
+) -> Conclusion | Reason:
     options = task.options
     seconds = min(counterexamples.PREFLIGHT_CHECK_SECONDS, options.search_seconds)
     violation = counterexamples.explore_requested_sizes(
-        make_unattempted_proof(protocol, options), options.sizes, seconds, run, checks, task.verdicts.append
+        make_unattempted_proof(protocol, options), options.sizes, seconds, run, checks, task.verdicts.append, max_states
     )
-    return Reason.INCONCLUSIVE if violation is None else (make_unattempted_proof(task.protocol, options), violation)
+    if violation is None or violation.is_liveness:
+        task.liveness_failure = violation
+        return Reason.INCONCLUSIVE
+    return make_unattempted_proof(task.protocol, options), violation
+
+
+def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
+    """Announce a complete safety proof, and add the recovery goals that are proved within their time limit."""
+    options = task.options
+    if not count_proved_sizes(proof):
+        return proof
+    if proof.beside or find_unsupported(proof.protocol, options.network or proof.original.network):
+        return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
+    if proof.proved:
+        task.on_safety(proof)
+    try:
+        proof = add_recovery(proof, options, run.within(options.recovery_seconds))
+    except OutOfTimeError:
+        return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
+    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)
 
 
 def _may_reuse(task: ProofTask, run: RunContext) -> bool:
@@ -191,7 +254,11 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
 
     yield Strategy("checking that the encoding supports the spec", own_clauses.stop_if_hopeless)
     yield Strategy("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant)
-    for search in plan_searches(attempts.protocol, attempts.assumptions):
+    yield Strategy(
+        "checking that the search supports the spec", searches.check_searchable, searches.has_variable_arithmetic
+    )
+    # This is a generator, so the strategies above have run by now.
+    for search in plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else ():
         if search.is_slow and is_refuted is not None:
             stop = partial(_stop_if_refuted, is_refuted)
             yield Strategy("running the spec's checks with one more process", stop, deadline=search_deadline)
@@ -235,7 +302,8 @@ def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None
         run.check()
     proof = attempts.best if isinstance(result, Reason) else result
     assert proof is not None  # Otherwise the last strategy would have applied.
-    return replace(max(proof, attempts.own or proof, key=count_proved_sizes), search_limits=tuple(attempts.limits))
+    proof = max(proof, attempts.own or proof, key=count_proved_sizes)
+    return replace(proof, search_limits=tuple(attempts.limits), is_searchable=attempts.is_searchable)
 
 
 def prove(

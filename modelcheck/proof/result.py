@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from enum import Enum, auto
 
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import (
@@ -25,6 +26,14 @@ from oneleader.modelcheck.semantics.properties import (
 )
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
+
+
+class RecoveryGap(Enum):
+    """Why a recovery goal may be missing from a proof whose safety properties are proved."""
+
+    UNSUPPORTED = auto()
+    OUT_OF_TIME = auto()
+    NO_SCHEDULE = auto()
 
 
 @immutable
@@ -52,7 +61,10 @@ class Proof:
     was_out_of_time: bool = False
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""
+    is_searchable: bool = True
+    """False if the spec has a construct that rules out every search for an invariant."""
     recovery: tuple[RecoveryProof, ...] = ()
+    recovery_gap: RecoveryGap | None = None
     guarantees: tuple[GuaranteeResult, ...] = ()
     """The guarantees that the runtime could add to the spec. They do not depend on the invariant."""
 

@@ -16,10 +16,13 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, make_setting
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, LARGER_SIZE
+from oneleader.modelcheck.proof.inference.pair_tokens import reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, is_relational
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
+from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
 from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
@@ -27,7 +30,8 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, find_singleton_kinds
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Arithmetic, Constant, Protocol
+from oneleader.spec.traversal import walk_nodes
 
 LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """The time limit of a search with longer clauses."""
@@ -101,6 +105,25 @@ class Search:
                     return
                 repairs.add(repair)
                 invariant = search.repair_invariant(invariant, *repair)
+
+
+def has_variable_arithmetic(attempts: Attempts) -> bool:
+    """Return whether the spec computes with two variables, which the searches support only for small ranges."""
+    operations = (node for node in walk_nodes(attempts.protocol) if isinstance(node, Arithmetic))
+    return any(not isinstance(node.left, Constant) and not isinstance(node.right, Constant) for node in operations)
+
+
+def check_searchable(attempts: Attempts, run: RunContext) -> Reason:
+    """Encode the steps as every search would after its sampling, and record if that is impossible."""
+    protocol = attempts.protocol
+    setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
+    setting = replace(setting, protocol=reduce_pair_token(setting.protocol) or setting.protocol)
+    try:
+        SmallWorld(abstract_quorums(setting, find_singleton_kinds(protocol)), range(2), run)
+    except UnprovableError as error:
+        attempts.is_searchable = False
+        attempts.report_limit(f"the search for an invariant does not support {error.reason}", run)
+    return Reason.INCONCLUSIVE
 
 
 def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:

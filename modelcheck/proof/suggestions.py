@@ -54,7 +54,7 @@ MAX_LITERALS = 6
 def suggest_clauses(failure: ProofFailure, options: ProofOptions, run: RunContext) -> Suggestion | None:
     """Return model-checked clauses that exclude a counterexample to induction, or None if none are found in time."""
     gap, trace = failure.gap, failure.trace
-    if gap is None or trace is None or not gap.part.original.checks:
+    if gap is None or trace is None or not gap.part.original.checks or not gap.part.is_searchable:
         return None
     run.report(f"looking for the clauses that {gap.broken} needs")
     # The proof may assume a weaker network, on which other clauses about messages are true.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from os import PathLike
 from pathlib import Path
@@ -139,6 +139,7 @@ def prove(
     faults: str | None = None,
     query_seconds: float = 10.0,
     search_seconds: float = 600.0,
+    recovery_seconds: float = 600.0,
     jobs: int | None = None,
     cancel: Event | None = None,
     progress: Progress = ignore,
@@ -157,6 +158,7 @@ def prove(
         faults: Faults to assume instead of the spec's, such as `"crash up to 2"`.
         query_seconds: The time limit for each solver query.
         search_seconds: The time limit for the searches for an invariant and a counterexample together.
+        recovery_seconds: The time limit for the recovery proofs, which follow the safety proof.
         jobs: The number of cores to use. By default, all of them are used.
         cancel: An event that another thread can set to stop the call.
         progress: Called with a line of progress.
@@ -177,6 +179,7 @@ def prove(
         faults=faults,
         query_seconds=query_seconds,
         search_seconds=search_seconds,
+        recovery_seconds=recovery_seconds,
     )
     return run_proof(plan, make_run(progress, jobs, cancel))
 
@@ -203,12 +206,14 @@ def plan_proof(
     faults: str | None,
     query_seconds: float,
     search_seconds: float,
+    recovery_seconds: float,
 ) -> ProofPlan:
     """Validate the arguments of `prove`."""
     require_child_processes()
     extended = protocol if clauses is None else _add_clauses(protocol, Path(clauses))
     require_positive("query_seconds", query_seconds)
     require_positive("search_seconds", search_seconds)
+    require_positive("recovery_seconds", recovery_seconds)
     options = ProofOptions(
         sizes=_validate_sizes(sizes),
         network=None if network is None else parse_network(network, extended, "<network>"),
@@ -216,6 +221,7 @@ def plan_proof(
         search=search,
         seconds=query_seconds,
         search_seconds=search_seconds,
+        recovery_seconds=recovery_seconds,
     )
     with_time(
         extended, options.network or extended.network, extended.faults if options.faults is None else options.faults
@@ -223,11 +229,11 @@ def plan_proof(
     return ProofPlan(protocol, extended, clauses, options, use_stored)
 
 
-def run_proof(plan: ProofPlan, run: RunContext) -> ProofResult:
+def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], None] = ignore) -> ProofResult:
     """Prove or refute the planned spec, and then prove the guarantees of the runtime. Raises like `prove`."""
     protocol, extended, clauses = plan.protocol, plan.extended, plan.clauses
     began = time.monotonic()
-    task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored)
+    task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored, on_safety)
     try:
         proof, wrong = prove_or_refute(task, run)
         if wrong is None or not wrong.is_real:

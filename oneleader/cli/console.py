@@ -40,6 +40,7 @@ FLAGS = {
     "seconds": "--time",
     "query_seconds": "--time",
     "search_seconds": "--search-time",
+    "recovery_seconds": "--recovery-time",
     "timers": "--timer",
     "cluster": "--on",
 }

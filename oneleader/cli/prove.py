@@ -12,6 +12,7 @@ from typing import Any
 from click.exceptions import Exit
 
 from oneleader.api.proving import FalseClauseError, ProofResult, plan_proof, reject_foreign_directory, run_proof
+from oneleader.api.results import ignore
 from oneleader.cli.annotations import annotate_proof
 from oneleader.cli.batch import Emit, run_for_each_spec
 from oneleader.cli.console import (
@@ -29,6 +30,8 @@ from oneleader.cli.formats import CHART
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.cli.resume import open_run, refuse_inside
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.as_text import describe_safety
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.verdict_json import VIOLATED
 
 
@@ -60,9 +63,10 @@ def _run(request: ProveOptions, emit: Emit) -> None:
                 faults=request.faults,
                 query_seconds=request.seconds,
                 search_seconds=request.search_seconds,
+                recovery_seconds=request.recovery_seconds,
             )
             try:
-                result = run_proof(plan, context)
+                result = run_proof(plan, context, ignore if request.quiet else _announce_safety)
             except FalseClauseError as error:
                 show_trace(error.counterexample.trace, CHART)
                 raise
@@ -83,6 +87,10 @@ def _use_cluster(local: RunContext, address: str | None) -> Iterator[RunContext]
             if address is None:
                 raise
             fail(f"--on: the cluster has failed: {error}")
+
+
+def _announce_safety(proof: Proof) -> None:
+    print_note(f"{describe_safety(proof)}; now proving recovery")
 
 
 def _print(result: ProofResult, request: ProveOptions) -> None:

@@ -75,6 +75,9 @@ class ProveOptions:
             metavar="SECONDS",
         ),
     ] = 600.0
+    recovery_seconds: Annotated[
+        float, Option("Limit the time of the recovery proofs.", ("--recovery-time",), metavar="SECONDS")
+    ] = 600.0
     jobs: Jobs = None
     on: On = None
     resume: Resume = None
@@ -94,7 +97,7 @@ class ProveOptions:
         bool, Option("Also print the inferred invariant and the formula of each property.", ("--verbose", "-v"))
     ] = False
     progress: Annotated[bool | None, PROGRESS] = None
-    quiet: Annotated[bool, Option("The same as --no-progress.", ("--quiet", "-q"))] = False
+    quiet: Annotated[bool, Option("Do not print progress.", ("--quiet", "-q"))] = False
 
 
 @immutable

@@ -1,0 +1,95 @@
+"""`prove` gives the useful answer first, and says why something is missing from it."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof import searches
+from oneleader.modelcheck.proof.result import RecoveryGap
+from tests.support.commands import HOLDS, run_cli
+
+ELECTION = """protocol election
+process node:
+    voted: bool = false
+    votes: set of node = {}
+message ask()
+message vote()
+action stand: broadcast ask()
+on ask() from candidate if not voted:
+    voted := true
+    send vote() to candidate
+on vote() from voter: votes := votes + {voter}
+leader if quorum(votes) with token 1
+check small: 3 nodes
+"""
+FLAGS = """protocol flags
+process node:
+    raised: bool = false
+action lift: raised := true
+safety few: size({n in node if n.raised}) < 3
+check small: 2 nodes
+"""
+SUM = """protocol sums
+process node:
+    lowest: nat = 0
+    low: nat = 0
+    high: nat = 0
+    skip: int 1..2 = 1
+action widen: skip := 2
+action jump: high := high + skip
+action follow: low := high
+action trail: lowest := low
+safety in_order: lowest <= high
+"""
+
+
+@pytest.fixture
+def without_inference(monkeypatch):
+    monkeypatch.setattr(searches, "InvariantSearch", lambda *_: pytest.fail("the search for an invariant started"))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_inference")
+def test_bug_with_one_more_node_is_found_before_inference():
+    result = api.prove(api.parse(FLAGS))
+    assert (result.answer, len(result.counterexample)) == ("violated", 3)
+
+
+@pytest.mark.usefixtures("without_inference")
+def test_unsupported_sum_is_reported_without_a_search():
+    result = api.prove(api.parse(SUM), sizes=[2])
+    assert result.answer == "unknown"
+    assert not result.proof.is_searchable
+    assert "--search-time" not in result.to_text()
+
+
+@pytest.mark.slow
+def test_liveness_violation_does_not_withhold_the_safety_proof():
+    dead_end = FLAGS.replace("< 3", ">= 0") + "recovers lowered: exists n in node: not n.raised\n"
+    result = api.prove(api.parse(dead_end), sizes=[2])
+    assert (result.exit_status, result.counterexample.violated_property) == (1, "lowered")
+    assert [size["proved"] for size in result.to_json()["sizes"]] == [True]
+    assert "few" not in result.not_decided
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "gap", "advice"),
+    [
+        ({"recovery_seconds": 1e-9}, RecoveryGap.OUT_OF_TIME, "--recovery-time"),
+        ({"network": "loss"}, RecoveryGap.UNSUPPORTED, "message order"),
+        ({}, RecoveryGap.NO_SCHEDULE, "dead end"),
+    ],
+    ids=["out of time", "unsupported", "split vote"],
+)
+def test_unproved_recovery_has_a_reason_and_keeps_the_verdict(options, gap, advice):
+    result = api.prove(api.parse(ELECTION), sizes=[3], **options)
+    assert (result.answer, result.proof.recovery, result.proof.recovery_gap) == ("proved", (), gap)
+    assert advice in " ".join(result.to_text().split())
+
+
+@pytest.mark.slow
+def test_safety_is_announced_before_recovery_starts(tmp_path):
+    (tmp_path / "election.elect").write_text(ELECTION)
+    result = run_cli("prove", tmp_path / "election.elect", "--sizes", "3", "--progress", "--jobs", "1")
+    assert result.returncode == HOLDS
+    assert result.stderr.index("proved the safety") < result.stderr.index("can recover")
