@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import assert_never
 
-from oneleader.codegen.inline import kind_of
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.control_characters import to_single_line
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.environment import is_covered
+from oneleader.spec.events import group_handlers
 from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.instance import Instance
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE, Source, Span
 from oneleader.spec.time_assumptions import describe_timing
+from oneleader.spec.traversal import find_nodes
+from oneleader.spec.types import kind_of
 
 
 class InexpressibleError(SpecError):
@@ -68,21 +70,14 @@ def refuse_constants(protocol: Protocol) -> None:
 # Handlers ------------------------------------------------------------------------------------------------------------
 
 
-def find_handlers(protocol: Protocol, kind: str, event: ir.Event) -> tuple[ir.Handler, ...]:
-    """Return the handlers of an event for a process type, in order. The first one whose guard holds runs."""
-    if isinstance(event, ir.OnMessage):
-        return find_message_handlers(protocol, event.message)
-    return tuple(h for h in protocol.handlers if h.kind == kind and h.event == event)
-
-
 def find_start_handlers(protocol: Protocol, kind: str) -> tuple[ir.Handler, ...]:
     """Return the `on start` handlers of a process type."""
-    return find_handlers(protocol, kind, ir.OnStart())
+    return tuple(group_handlers(protocol, kind).get((ir.OnStart, ""), ()))
 
 
 def find_timeout_handlers(protocol: Protocol, kind: str, timer: str) -> tuple[ir.Handler, ...]:
     """Return the handlers that run when a timer fires."""
-    return find_handlers(protocol, kind, ir.OnTimeout(timer))
+    return tuple(group_handlers(protocol, kind).get((ir.OnTimeout, timer), ()))
 
 
 def find_message_handlers(protocol: Protocol, message: str) -> tuple[ir.Handler, ...]:
@@ -101,42 +96,27 @@ def select_properties(protocol: Protocol, *kinds: ir.PropertyKind) -> tuple[ir.P
     return tuple(p for p in protocol.properties if p.kind in kinds)
 
 
+def list_declared_types(protocol: Protocol) -> list[types.Type]:
+    """Return the types of all variables and parameters."""
+    events = (handler.event for handler in protocol.handlers)
+    inputs = tuple(event for event in events if isinstance(event, ir.OnInput))
+    callables: tuple[ir.OnInput | ir.Procedure | ir.Definition, ...] = (
+        *inputs,
+        *protocol.procedures,
+        *protocol.definitions,
+    )
+    return [
+        *(variable.type for kind in protocol.kinds for variable in kind.variables),
+        *(parameter_type for message in protocol.messages for _, parameter_type in message.parameters),
+        *(parameter.type for declaration in callables for parameter in declaration.parameters),
+    ]
+
+
 def list_enumerations(protocol: Protocol) -> tuple[types.EnumType, ...]:
     """Return all enumerations, named ones first. Anonymous enumerations are identified by their values."""
-    enums: dict[tuple[str, ...], types.EnumType] = {of.values: of for of in protocol.types}
-
-    def visit(of: types.Type) -> None:
-        match of:
-            case types.EnumType():
-                enums.setdefault(of.values, of)
-            case types.OptionType(inner) | types.MapType(_, inner):
-                visit(inner)
-            case (
-                types.BoolType()
-                | types.NatType()
-                | types.IntType()
-                | types.NumberType()
-                | types.ProcessType()
-                | types.SetType()
-            ):
-                pass
-            case _:
-                assert_never(of)
-
-    for kind in protocol.kinds:
-        for variable in kind.variables:
-            visit(variable.type)
-    for message in protocol.messages:
-        for _, of in message.parameters:
-            visit(of)
-    for handler in protocol.handlers:
-        if isinstance(handler.event, ir.OnMessage | ir.OnInput):
-            for parameter in handler.event.parameters:
-                visit(parameter.type)
-    named = [*(p.parameters for p in protocol.procedures), *(d.parameters for d in protocol.definitions)]
-    for parameters in named:
-        for parameter in parameters:
-            visit(parameter.type)
+    enums: dict[tuple[str, ...], types.EnumType] = {}
+    for enum in find_nodes((*protocol.types, *list_declared_types(protocol)), types.EnumType):
+        enums.setdefault(enum.values, enum)
     return tuple(enums.values())
 
 
@@ -162,41 +142,10 @@ def split_by_durability(kind: ir.ProcessKind) -> tuple[tuple[str, ...], tuple[st
 
 def broadcast_only(instance: Instance) -> frozenset[str]:
     """Return the messages that are only ever broadcast. The result is empty unless the network is a monotonic set."""
-    protocol = instance.protocol
     if not instance.network.is_growing_set:
         return frozenset()
-    sent: set[str] = set()
-
-    def visit(statements: tuple[ir.Statement, ...]) -> None:
-        for statement in statements:
-            match statement:
-                case ir.Send():
-                    sent.add(statement.message)
-                case ir.If():
-                    for arm in statement.arms:
-                        visit(arm.body)
-                case ir.For():
-                    visit(statement.body)
-                case (
-                    ir.Assign()
-                    | ir.Broadcast()
-                    | ir.Reset()
-                    | ir.Stop()
-                    | ir.Let()
-                    | ir.Call()
-                    | ir.Pass()
-                    | ir.Assert()
-                    | ir.Unreachable()
-                    | ir.Wait()
-                    | ir.Choose()
-                ):
-                    pass
-                case _:
-                    assert_never(statement)
-
-    for part in (*(h.body for h in protocol.handlers), *(p.body for p in protocol.procedures)):
-        visit(part)
-    return frozenset(m.name for m in protocol.messages if m.name not in sent)
+    sent = {send.message for send in find_nodes(instance.protocol.routines, ir.Send)}
+    return frozenset(message.name for message in instance.protocol.messages if message.name not in sent)
 
 
 def compute_link_capacity(instance: Instance) -> int:

@@ -13,6 +13,7 @@ from importlib.util import find_spec
 from types import ModuleType
 
 MOVED_MODULES = {
+    "codegen.inline": "spec.traversal",
     "codegen.murphi.looks": "codegen.murphi.history_variables",
     "codegen.python.loaded": "codegen.python.in_memory",
     "commands": "cli",

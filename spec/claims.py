@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
-
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
 from oneleader.spec.definitions import declare_majority
@@ -24,9 +22,6 @@ from oneleader.spec.source import Span
 from oneleader.spec.traversal import walk_expression
 from oneleader.spec.type_rules import expect_order
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_number
-
-Item = TypeVar("Item", bound=syntax.Item)
-Made = TypeVar("Made")
 
 
 def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, Final
 
@@ -126,9 +125,9 @@ def _tops(protocol: Protocol, longest: dict[Place, int], faults: tuple[ir.Fault,
         UnsupportedTimingError: A property needs the exact value of an unbounded counter.
     """
     since_edges = [
-        ((kind, statement.since), (kind, statement.timer))
-        for kind, body in _iter_bodies(protocol)
-        for statement in find_nodes(body, ir.Reset)
+        ((routine.kind, statement.since), (routine.kind, statement.timer))
+        for routine in protocol.routines
+        for statement in find_nodes(routine.body, ir.Reset)
         if statement.since is not None
     ]
     tops = {**longest, **{since: longest.get(since, 0) for since, _ in since_edges}}
@@ -219,8 +218,3 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> dict
             case part if not isinstance(part, Span):
                 pending += [getattr(part, name) for name in field_names(type(part)) or ()]
     return usages
-
-
-def _iter_bodies(protocol: Protocol) -> Iterator[tuple[str, tuple[ir.Statement, ...]]]:
-    yield from ((handler.kind, handler.body) for handler in protocol.handlers)
-    yield from ((procedure.kind, procedure.body) for procedure in protocol.procedures)

@@ -30,10 +30,10 @@ from oneleader.spec.type_rules import (
     get_operand_hint,
     is_assignable,
     is_natural,
-    is_scalar,
     report_mismatch,
     sum_type,
 )
+from oneleader.spec.types import is_scalar
 
 
 def check_expression(

@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import combinations
 
 from oneleader.spec.protocol import ProcessKind, Protocol, Row, Variable
-from oneleader.spec.types import ProcessType, SetType
+from oneleader.spec.types import kind_of
 
 FOUNDERS = "founders"
 """The keyword, as in `members: set of node = founders` and `5 nodes, 3 founders`."""
@@ -17,20 +17,13 @@ def find_founder_variables(protocol: Protocol) -> tuple[Variable, ...]:
     return tuple(variable for kind in protocol.kinds for variable in kind.variables if variable.founders)
 
 
-def kind_of(variable: Variable) -> str:
-    """Return the process type of the founders in `variable`."""
-    assert isinstance(variable.type, SetType)
-    assert isinstance(variable.type.of, ProcessType)
-    return variable.type.of.kind
-
-
 def expand_founder_choices(protocol: Protocol, row: Row, sizes: tuple[int, ...]) -> list[Row]:
     """Expand a row into one row per distinct choice of founders.
 
     If the processes are ordered, every subset of the given size is distinct. Otherwise they are all symmetric.
     """
     size_of = {kind.name: size for kind, size in zip(protocol.kinds, sizes, strict=True)}
-    kinds = {kind_of(variable) for variable in find_founder_variables(protocol)}
+    kinds = {kind_of(variable.type) for variable in find_founder_variables(protocol)}
     if not isinstance(row.founders, int) or not any(protocol.kind(kind).ordered for kind in kinds):
         return [row]
     subsets = combinations(range(min(size_of[kind] for kind in kinds)), row.founders)
@@ -39,7 +32,9 @@ def expand_founder_choices(protocol: Protocol, row: Row, sizes: tuple[int, ...])
 
 def founders_among(protocol: Protocol, kind: str) -> frozenset[int] | None:
     """Return the founders of a kind in a result of `assign_founders`, or None if no variable starts with them."""
-    return next((variable.initial for variable in find_founder_variables(protocol) if kind_of(variable) == kind), None)
+    return next(
+        (variable.initial for variable in find_founder_variables(protocol) if kind_of(variable.type) == kind), None
+    )
 
 
 def assign_founders(protocol: Protocol, sizes: tuple[int, ...], some: int | frozenset[int] | None = None) -> Protocol:
@@ -57,7 +52,7 @@ def assign_founders(protocol: Protocol, sizes: tuple[int, ...], some: int | froz
     def initialize_variable(variable: Variable) -> Variable:
         if not variable.founders:
             return variable
-        process_count = sizes_of[kind_of(variable)]
+        process_count = sizes_of[kind_of(variable.type)]
         return replace(
             variable,
             initial=some if isinstance(some, frozenset) else frozenset(range(process_count if some is None else some)),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax
@@ -16,11 +16,9 @@ from oneleader.spec.names import (
     bind,
 )
 from oneleader.spec.narrowing import find_narrowed_options
-from oneleader.spec.statements import all_statements, check_block
+from oneleader.spec.statements import check_block
+from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import NAT, MapType, NatType, ProcessType, SetType
-
-Item = TypeVar("Item", bound=syntax.Item)
-Made = TypeVar("Made")
 
 
 def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
@@ -70,24 +68,22 @@ def check_handler(item: syntax.HandlerItem, names: Names) -> ir.Handler:
 
 def _reject_choose(body: tuple[ir.Statement, ...], names: Names, hint: str) -> None:
     """Report an error with `hint` and raise `AlreadyReportedError` if the block contains a `choose`."""
-    for statement in all_statements(body):
-        if isinstance(statement, ir.Choose):
-            label = "expected at the start of an action, input, timeout or message handler"
-            raise names.report("E0410", "`choose` must come first in its handler", statement.span, label, hint)
+    if (statement := next(find_nodes(body, ir.Choose), None)) is not None:
+        label = "expected at the start of an action, input, timeout or message handler"
+        raise names.report("E0410", "`choose` must come first in its handler", statement.span, label, hint)
 
 
 def _reject_wait(body: tuple[ir.Statement, ...], names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` if the block contains a `wait`."""
-    for statement in all_statements(body):
-        if isinstance(statement, ir.Wait):
-            hint = "use `on MESSAGE(...) from NAME if CONDITION: wait`"
-            raise names.report(
-                "E0409",
-                "`wait` must be the only statement of a message handler",
-                statement.span,
-                "not allowed here",
-                hint,
-            )
+    if (statement := next(find_nodes(body, ir.Wait), None)) is not None:
+        hint = "use `on MESSAGE(...) from NAME if CONDITION: wait`"
+        raise names.report(
+            "E0409",
+            "`wait` must be the only statement of a message handler",
+            statement.span,
+            "not allowed here",
+            hint,
+        )
 
 
 class _CheckedEvent(NamedTuple):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from graphlib import CycleError, TopologicalSorter
-from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic
+from oneleader.spec.events import get_event_key
 from oneleader.spec.lint_writes import find_unfenced_writes
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
@@ -58,29 +58,16 @@ def _check_recursion(protocol: Protocol) -> Iterator[Diagnostic]:
         )
 
 
-def _event_key(handler: ir.Handler) -> tuple[str, str, str]:
-    match handler.event:
-        case ir.OnStart():
-            return handler.kind, "start", ""
-        case ir.OnTimeout(timer):
-            return handler.kind, "timeout", timer
-        case ir.OnMessage(message, _, _):
-            return handler.kind, "message", message
-        case ir.OnAction(name) | ir.OnInput(name, _):
-            return handler.kind, "action", name
-        case _:
-            assert_never(handler.event)
-
-
 def _check_shadowed_handlers(protocol: Protocol) -> Iterator[Diagnostic]:
     """Report handlers that follow an unguarded one for the same event, and duplicate actions and inputs."""
-    first: dict[tuple[str, str, str], ir.Handler] = {}
-    unguarded: dict[tuple[str, str, str], ir.Handler] = {}
+    first: dict[tuple[str, type, str], ir.Handler] = {}
+    unguarded: dict[tuple[str, type, str], ir.Handler] = {}
     for handler in protocol.handlers:
-        key = _event_key(handler)
-        if key in first and key[1] == "action":
+        event_type, name = get_event_key(handler.event)
+        key = handler.kind, ir.OnAction if event_type is ir.OnInput else event_type, name
+        if key in first and key[1] is ir.OnAction:
             yield Diagnostic(
-                "E0209", f"`{key[2]}` is declared twice", handler.span, f"first declared on line {first[key].span.line}"
+                "E0209", f"`{name}` is declared twice", handler.span, f"first declared on line {first[key].span.line}"
             )
         elif key in unguarded:
             yield Diagnostic(
@@ -89,7 +76,7 @@ def _check_shadowed_handlers(protocol: Protocol) -> Iterator[Diagnostic]:
                 handler.span,
                 f"the handler on line {unguarded[key].span.line} accepts every such event",
                 "move these statements into the first `on start`, which cannot have a guard"
-                if key[1] == "start"
+                if event_type is ir.OnStart
                 else "handlers for the same event are tried in order; add an `if` guard to the first one",
             )
         first.setdefault(key, handler)
@@ -97,16 +84,9 @@ def _check_shadowed_handlers(protocol: Protocol) -> Iterator[Diagnostic]:
             unguarded.setdefault(key, handler)
 
 
-def _list_routines(protocol: Protocol) -> tuple[ir.Handler | ir.Procedure, ...]:
-    return (*protocol.handlers, *protocol.procedures)
-
-
 def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
     sent = {
-        p.message
-        for body in _list_routines(protocol)
-        for p in walk_nodes(body.body)
-        if isinstance(p, ir.Send | ir.Broadcast)
+        p.message for body in protocol.routines for p in walk_nodes(body.body) if isinstance(p, ir.Send | ir.Broadcast)
     }
     handled = {h.event.message for h in protocol.handlers if isinstance(h.event, ir.OnMessage)}
     for message in protocol.messages:
@@ -122,7 +102,7 @@ def _check_messages(protocol: Protocol) -> Iterator[Diagnostic]:
 
 def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
     for kind in protocol.kinds:
-        bodies = [body for body in _list_routines(protocol) if body.kind == kind.name]
+        bodies = [body for body in protocol.routines if body.kind == kind.name]
         reset = {p.timer for body in bodies for p in find_nodes(body.body, ir.Reset)}
         handled = {h.event.timer for h in bodies if isinstance(h, ir.Handler) and isinstance(h.event, ir.OnTimeout)}
         for timer in kind.timers:
@@ -139,7 +119,7 @@ def _check_timers(protocol: Protocol) -> Iterator[Diagnostic]:
 
 
 def _check_unread_variables(protocol: Protocol) -> Iterator[Diagnostic]:
-    used = [h.guard for h in protocol.handlers if h.guard is not None], [b.body for b in _list_routines(protocol)]
+    used = [h.guard for h in protocol.handlers if h.guard is not None], [b.body for b in protocol.routines]
     by_handlers = find_reads(protocol, tuple(used[0]) + tuple(used[1]))
     elsewhere: tuple[object, ...] = (*protocol.properties, *((protocol.leader,) if protocol.leader else ()))
     anywhere = by_handlers | find_reads(protocol, elsewhere)
@@ -170,7 +150,7 @@ def reads_of_step(protocol: Protocol, claim: ir.Property) -> frozenset[tuple[str
 
 
 def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
-    statements: tuple[ir.Statement, ...] = tuple(s for body in _list_routines(protocol) for s in body.body)
+    statements: tuple[ir.Statement, ...] = tuple(s for body in protocol.routines for s in body.body)
     called = {part.procedure for part in find_nodes(statements, ir.Call)}
     for procedure in protocol.procedures:
         if procedure.name not in called:

@@ -828,6 +828,11 @@ class Network:
     reordering: bool
 
     @property
+    def faults(self) -> tuple[str, ...]:
+        """The names of the enabled network faults."""
+        return tuple(name for name in ("loss", "duplication", "reordering") if getattr(self, name))
+
+    @property
     def is_growing_set(self) -> bool:
         """Whether sent messages form a monotonic set, from which neither delivery nor loss removes anything."""
         return self.duplication and self.reordering
@@ -1037,6 +1042,11 @@ class Protocol:
     @property
     def timed(self) -> bool:
         return self.timing is not None
+
+    @property
+    def routines(self) -> tuple[Handler | Procedure, ...]:
+        """Everything that has a body of statements."""
+        return (*self.handlers, *self.procedures)
 
     def kind(self, name: str) -> ProcessKind:
         return next(k for k in self.kinds if k.name == name)

@@ -7,16 +7,16 @@ command-line options.
 from __future__ import annotations
 
 from itertools import product
-from typing import assert_never
 
 from oneleader.spec import syntax, types
 from oneleader.spec.compound import part_name
 from oneleader.spec.diagnostics import Diagnostic
 from oneleader.spec.environment import KNOWN_FAULTS, ProcessStep, step_of
 from oneleader.spec.fairness import ActionClass, Fairness, FairnessAssumption, Strength
-from oneleader.spec.founders import FOUNDERS, kind_of
+from oneleader.spec.founders import FOUNDERS
 from oneleader.spec.names import AlreadyReportedError, Names
 from oneleader.spec.protocol import Bound, Check, Fault, FaultKind, Handler, Network, OnAction, OnInput, Row
+from oneleader.spec.types import kind_of
 
 WORST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The default network, for a spec that declares none."""
@@ -264,7 +264,7 @@ def _read_founder_count(part: syntax.SizePart, counts: dict[str, tuple[int, ...]
             "not used by this spec",
             f"declare `{example}`",
         )
-    maximum = min(min(counts[kind_of(variable)]) for variable in founders_variables)
+    maximum = min(min(counts[kind_of(variable.type)]) for variable in founders_variables)
     if len(part.counts) > 1 or not 1 <= part.counts[0] <= maximum:
         raise names.report(
             "E0505", f"invalid number of founders: {part.counts[-1]}", part.span, f"expected one number, 1 to {maximum}"
@@ -291,7 +291,7 @@ def _read_bounds(part: syntax.BoundPart, names: Names) -> list[Bound]:
         for kind in kinds
         if kind in names.kinds
         for variable in names.kinds[kind].variables
-        if variable.part is not None and variable.part.of == part.variable.text and _needs_bound(variable.type)
+        if variable.part is not None and variable.part.of == part.variable.text and types.is_nat(variable.type)
     ]
     return parts or [_read_bound(part, names)]
 
@@ -305,7 +305,7 @@ def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:
     kinds = [names.resolve_kind(part.kind)] if part.kind else list(names.kinds)
     owners = [k for k in kinds if any(v.name == part.variable.text for v in names.kinds[k].variables)]
     if not owners:
-        known = [v.name for k in kinds for v in names.kinds[k].variables if _needs_bound(v.type)]
+        known = [v.name for k in kinds for v in names.kinds[k].variables if types.is_nat(v.type)]
         raise names.report_undeclared("E0201", "variable", part.variable, [*known, "channel"])
     if len(owners) > 1:
         raise names.report(
@@ -316,7 +316,7 @@ def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:
             f"qualify it, as in `{owners[0]}.{part.variable}`",
         )
     of = names.kinds[owners[0]].variable(part.variable.text).type
-    if not _needs_bound(of):
+    if not types.is_nat(of):
         raise names.report(
             "E0506",
             f"`{part.variable}` has type `{of}`, which needs no bound",
@@ -324,21 +324,3 @@ def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:
             "expected a variable of type `nat`",
         )
     return Bound(owners[0], part.variable.text, part.limit)
-
-
-def _needs_bound(of: types.Type) -> bool:
-    match of:
-        case types.OptionType(inner) | types.MapType(_, inner):
-            return _needs_bound(inner)
-        case (
-            types.BoolType()
-            | types.EnumType()
-            | types.NatType()
-            | types.IntType()
-            | types.NumberType()
-            | types.ProcessType()
-            | types.SetType()
-        ):
-            return isinstance(of, types.NatType)
-        case _:
-            assert_never(of)

@@ -16,7 +16,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
 from oneleader.spec.source import Span
-from oneleader.spec.traversal import iter_subexpressions
+from oneleader.spec.traversal import iter_subexpressions, list_statements
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
@@ -227,8 +227,8 @@ def _check_for(tree: syntax.ForStatement, place: Context, names: Names) -> ir.Fo
     body = check_block(tree.body, place.with_local(variable), names)
     if not body.ok:
         raise AlreadyReportedError()
-    written_maps = {s.variable for s in all_statements(body.statements) if isinstance(s, ir.Assign)}
-    for statement in all_statements(body.statements):
+    written_maps = {s.variable for s in list_statements(body.statements) if isinstance(s, ir.Assign)}
+    for statement in list_statements(body.statements):
         _require_order_independent(statement, variable, written_maps, names)
     return ir.For(variable, domain, body.statements, tree.span)
 
@@ -279,23 +279,10 @@ def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Nam
     reads = [read for child in iter_subexpressions(expression) for read in _find_shared_reads(child, variable, names)]
     definition_reads = (
         [part for part in walk_with_definitions(expression, names) if isinstance(part, ir.Read)]
-        if hasattr(expression, "definition")
+        if isinstance(expression, ir.Apply)
         else []
     )
     return reads + definition_reads
-
-
-def all_statements(statements: tuple[ir.Statement, ...]) -> list[ir.Statement]:
-    """Return the statements and all statements nested in them, in source order."""
-    flattened: list[ir.Statement] = []
-    for statement in statements:
-        flattened.append(statement)
-        if isinstance(statement, ir.If):
-            for arm in statement.arms:
-                flattened += all_statements(arm.body)
-        if isinstance(statement, ir.For):
-            flattened += all_statements(statement.body)
-    return flattened
 
 
 def expressions_of(statement: ir.Statement) -> list[ir.Expression]:

@@ -5,7 +5,7 @@ The functions that take any `root` work on both the syntax tree and the typed re
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from itertools import chain
 from types import UnionType
@@ -16,6 +16,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
 
 NodeT = TypeVar("NodeT")
+CalleeT = TypeVar("CalleeT", ir.Definition, ir.Procedure)
 
 
 class _FieldNameCache(dict[type, tuple[str, ...] | None]):
@@ -143,10 +144,36 @@ def find_reads(protocol: Protocol, root: object) -> set[tuple[str, str]]:
     return locations
 
 
+def list_statements(body: tuple[ir.Statement, ...]) -> list[ir.Statement]:
+    """Return the statements and all statements nested in them, in source order."""
+    return [node for node in walk_nodes(body) if isinstance(node, ir.Statement)]
+
+
+def sort_callees_first(declarations: Sequence[CalleeT]) -> list[CalleeT]:
+    """Return definitions or procedures in declaration order, except that each comes after those that it calls."""
+    by_name = {declaration.name: declaration for declaration in declarations}
+    ordered: dict[str, CalleeT] = {}
+
+    def add(declaration: CalleeT) -> None:
+        for name in _list_callees(declaration):
+            if name in by_name and name not in ordered:
+                add(by_name[name])
+        ordered.setdefault(declaration.name, declaration)
+
+    for declaration in declarations:
+        add(declaration)
+    return list(ordered.values())
+
+
+def _list_callees(declaration: ir.Definition | ir.Procedure) -> list[str]:
+    if isinstance(declaration, ir.Definition):
+        return [call.definition for call in find_nodes(declaration.body, ir.Apply)]
+    return [call.procedure for call in find_nodes(declaration.body, ir.Call)]
+
+
 def list_bodies(protocol: Protocol, kind: str) -> tuple[tuple[ir.Statement, ...], ...]:
     """Return the bodies of all handlers and procedures of a process type."""
-    handlers = tuple(handler.body for handler in protocol.handlers if handler.kind == kind)
-    return (*handlers, *(procedure.body for procedure in protocol.procedures if procedure.kind == kind))
+    return tuple(routine.body for routine in protocol.routines if routine.kind == kind)
 
 
 # Rewriting -----------------------------------------------------------------------------------------------------------

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TypeGuard
+from typing import assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec import syntax, types
 from oneleader.spec.names import AlreadyReportedError, Names
 from oneleader.spec.source import Span
+from oneleader.spec.types import is_scalar
 
 
 def is_assignable(actual: types.Type, wanted: types.Type) -> bool:
@@ -42,10 +43,6 @@ def count(
 def format_argument_count(count: int) -> str:
     """Format an argument count, such as "1 argument" or "2 arguments"."""
     return "1 argument" if count == 1 else f"{count} arguments"
-
-
-def is_scalar(of: types.Type) -> TypeGuard[types.ScalarType]:
-    return not isinstance(of, types.OptionType | types.SetType | types.MapType)
 
 
 def get_operand_hint(of: types.Type) -> types.Type:
@@ -96,4 +93,10 @@ def is_natural(expression: ir.Expression) -> bool:
 
 def sum_type(operator: ir.Operator, left: ir.Expression, right: ir.Expression) -> types.Type:
     """Return the type of an arithmetic result: `nat` if it cannot be negative by its operand types, else `number`."""
-    return types.NAT if operator is not ir.Operator.MINUS and is_natural(left) and is_natural(right) else types.NUMBER
+    match operator:
+        case ir.Operator.PLUS | ir.Operator.TIMES | ir.Operator.MINIMUM | ir.Operator.MAXIMUM:
+            return types.NAT if is_natural(left) and is_natural(right) else types.NUMBER
+        case ir.Operator.MINUS:
+            return types.NUMBER
+        case _:
+            assert_never(operator)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from math import prod
-from typing import Any, assert_never
+from typing import Any, TypeGuard, assert_never
 
 from oneleader.spec.immutable import immutable
 
@@ -108,6 +108,27 @@ NUMBER = NumberType()
 
 def is_number(of: Type) -> bool:
     return isinstance(of, NatType | IntType | NumberType)
+
+
+def is_scalar(of: Type) -> TypeGuard[ScalarType]:
+    """Return whether the type is a number, a Boolean, an enumeration or a process."""
+    return isinstance(of, ScalarType)
+
+
+def is_nat(of: Type) -> bool:
+    """Return whether a type holds numbers that only a bound limits."""
+    return isinstance(find_numeric_type(of), NatType)
+
+
+def kind_of(of: Type) -> str:
+    """Return the process type of a process, an optional process or a set of processes."""
+    match of:
+        case ProcessType(kind) | OptionType(ProcessType(kind)) | SetType(ProcessType(kind)):
+            return kind
+        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | MapType():
+            raise TypeError(f"no process: {of}")
+        case _:
+            assert_never(of)
 
 
 def find_numeric_type(of: Type) -> NatType | IntType | NumberType | None:

@@ -11,10 +11,10 @@ from oneleader.codegen.python.module import Module
 from oneleader.codegen.python.names import attribute_name
 from oneleader.codegen.python.wheel import Wheel
 from oneleader.codegen.templates import create_environment
-from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import GivenConstraint, Protocol, Variable
-from oneleader.spec.types import BoolType, EnumType, IntType
+from oneleader.spec.types import BoolType, EnumType, IntType, kind_of
 
 DEFAULT_REPLICAS = 3
 """The number of processes to deploy of a type that is not a singleton."""
@@ -85,7 +85,7 @@ def render_deployment(protocol: Protocol, wheel: Wheel) -> tuple[Module, ...]:
         for declared in find_founder_variables(protocol)[:1]
         for group in groups
         for number in range(1, group.count + 1)
-        if group.kind == kind_of(declared)
+        if group.kind == kind_of(declared.type)
     ]
     founders = f"[{', '.join(names)}]" if names else ""
     me = f"{groups[0].kind}1"

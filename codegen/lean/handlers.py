@@ -32,9 +32,8 @@ from oneleader.spec.environment import (
     steps_of_faults,
 )
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Span
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.traversal import sort_callees_first
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -101,25 +100,11 @@ def bind_state(lean_names: LeanNames, kind: str, *more: Bound) -> tuple[Bound, .
 def write_procedures(output: HandlerOutput) -> None:
     """Define the spec's procedures, callees first."""
     known = output.known
-    for procedure in _sort_procedures(known.protocol):
+    for procedure in sort_callees_first(known.protocol.procedures):
         place, names = Context(known, known.names.open_scope()).bind_locals(*procedure.parameters)
         lines = translate_block(procedure.body, place, known.protocol.kind(procedure.kind))
         given = bind_state(known, procedure.kind, *bind_parameters(known, procedure.parameters, names))
         output.define(known.procedures[procedure.name], given, known.state, lines, quote_source(known, procedure.span))
-
-
-def _sort_procedures(protocol: Protocol) -> list[ir.Procedure]:
-    ordered: dict[str, ir.Procedure] = {}
-
-    def add(procedure: ir.Procedure) -> None:
-        for part in walk_nodes(procedure.body):
-            if isinstance(part, ir.Call) and part.procedure not in ordered:
-                add(protocol.procedure(part.procedure))
-        ordered.setdefault(procedure.name, procedure)
-
-    for procedure in protocol.procedures:
-        add(procedure)
-    return list(ordered.values())
 
 
 def _define_handler(output: HandlerOutput, handler: ir.Handler, wanted: str, locals: tuple[ir.Local, ...]) -> str:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from oneleader.codegen.inline import list_called_definitions
 from oneleader.codegen.instance import (
     InexpressibleError,
     describe_assumptions,
@@ -32,9 +31,9 @@ from oneleader.codegen.lean.statements import may_fail
 from oneleader.codegen.lean.text import Bound, comment, value_name
 from oneleader.codegen.lean.theorems import ProofHints, emit_main_theorem, emit_theorems
 from oneleader.spec.instance import Instance
-from oneleader.spec.protocol import Definition, Protocol
+from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.traversal import sort_callees_first, walk_nodes
 from oneleader.spec.types import EnumType, IntType
 
 
@@ -210,7 +209,7 @@ def _define_case_splits(output: HandlerOutput) -> None:
 
 def _translate_definitions(output: HandlerOutput) -> None:
     known, protocol = output.known, output.known.protocol
-    for definition in _sort_definitions(protocol):
+    for definition in sort_callees_first(protocol.definitions):
         if definition.name in known.definitions:
             place, names = Context(known, known.names.open_scope()).bind_locals(*definition.parameters)
             given = bind_parameters(known, definition.parameters, names)
@@ -246,20 +245,6 @@ def _translate_definitions(output: HandlerOutput) -> None:
             [remembered],
             comment("Add the current leaders and their tokens to the leader history."),
         )
-
-
-def _sort_definitions(protocol: Protocol) -> list[Definition]:
-    ordered: dict[str, Definition] = {}
-
-    def add(definition: Definition) -> None:
-        for name in list_called_definitions(definition, protocol):
-            if name not in ordered:
-                add(protocol.definition(name))
-        ordered.setdefault(definition.name, definition)
-
-    for definition in protocol.definitions:
-        add(definition)
-    return list(ordered.values())
 
 
 def _render_step_relation(output: HandlerOutput) -> list[str]:

@@ -231,7 +231,7 @@ def _is_as_typed(value: ir.Expression, protocol: Protocol) -> bool:
         case ir.Local(identity):
             if any(item.identity == identity for definition in protocol.definitions for item in definition.parameters):
                 return False
-            steps = walk_nodes((protocol.handlers, protocol.procedures))
+            steps = walk_nodes(protocol.routines)
             named = (item.value for item in steps if isinstance(item, ir.Let) and item.local.identity == identity)
             return all(_is_as_typed(item, protocol) for item in named)
         case ir.Conditional(_, yes, no):
@@ -364,5 +364,6 @@ def _iter_changed_fields(
 
 def may_fail(protocol: Protocol) -> bool:
     """Return whether any handler or procedure may fail, including procedures that are never called."""
-    written: tuple[ir.Handler | ir.Procedure, ...] = (*protocol.handlers, *protocol.procedures)
-    return any(FAILED in _iter_changed_fields(item.body, protocol, protocol.kind(item.kind)) for item in written)
+    return any(
+        FAILED in _iter_changed_fields(item.body, protocol, protocol.kind(item.kind)) for item in protocol.routines
+    )

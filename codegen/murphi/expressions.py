@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import NamedTuple, assert_never
 
-from oneleader.codegen.inline import is_scalar, kind_of
 from oneleader.codegen.instance import Names
 from oneleader.codegen.murphi.history_variables import quantify_leaders, quantify_messages
 from oneleader.codegen.murphi.names import Tables, format_constant, process_constants, translate_type
@@ -38,7 +37,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import inline_definitions, list_free_locals, walk_expression
-from oneleader.spec.types import MapType, SetType, Type, is_number
+from oneleader.spec.types import MapType, SetType, Type, is_number, is_scalar, kind_of
 
 
 @immutable

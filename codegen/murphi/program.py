@@ -277,6 +277,5 @@ def _render_header(module: Module) -> str:
 
 def _describe_network(instance: Instance) -> str:
     network = instance.network
-    faults = [n for n in ("loss", "duplication", "reordering") if getattr(network, n)]
-    description = ", ".join(faults) or "reliable"
+    description = ", ".join(network.faults) or "reliable"
     return description if network.is_growing_set else f"{description}, at most {instance.channel} messages on a link"

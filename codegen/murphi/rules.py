@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import assert_never
 
-from oneleader.codegen.instance import find_handlers, find_message_handlers, find_timeout_handlers
+from oneleader.codegen.instance import find_message_handlers, find_timeout_handlers
 from oneleader.codegen.murphi.expressions import translate_scalar
 from oneleader.codegen.murphi.names import translate_type
 from oneleader.codegen.murphi.network import build_arrival
@@ -14,6 +14,7 @@ from oneleader.codegen.murphi.statements import Body, format_body, quote_source,
 from oneleader.codegen.murphi.text import FALSE, TRUE, Code, all_of, any_of, compare, negate
 from oneleader.codegen.murphi.values import OptionCode, ValueCode
 from oneleader.spec.environment import ABLE, Flag, Flags
+from oneleader.spec.events import group_handlers
 from oneleader.spec.protocol import Handler, Message, OnAction, OnInput, OnMessage, ProcessKind
 from oneleader.spec.types import IntType, MapType, NatType, OptionType, SetType
 
@@ -173,12 +174,10 @@ def add_local_rules(module: Module, kind: ProcessKind) -> None:
         comment = "".join(quote_source(handler.span, module.made) for handler in handlers)
         condition = all_of((Code(armed), _may_fire(module, kind.name, timer.name), able))
         add_rule(module, f"timeout {timer.name}", [me], condition, body, lines, comment)
-    seen: set[object] = set()
-    for handler in protocol.handlers:
-        if handler.kind != kind.name or handler.event in seen or not isinstance(handler.event, OnAction | OnInput):
+    for handlers in map(tuple, group_handlers(protocol, kind.name).values()):
+        handler = handlers[0]
+        if not isinstance(handler.event, OnAction | OnInput):
             continue
-        seen.add(handler.event)
-        handlers = find_handlers(protocol, kind.name, handler.event)
         body = Body(tables, kind.name, tables.names.open_scope())
         quantifiers, bindings = _quantify_input(module, handler.event, body)
         guard, lines = _run_handlers(module, handlers, body, [bindings for _ in handlers])

@@ -36,6 +36,7 @@ from oneleader.spec import types
 from oneleader.spec.environment import ProcessStep, StateLoss, find_state_losses, may_be_split
 from oneleader.spec.instance import Instance
 from oneleader.spec.lint import reads_of_step
+from oneleader.spec.traversal import sort_callees_first, walk_with_callees
 
 Lines = list[str]
 
@@ -173,10 +174,9 @@ def write_procedures(module: Module) -> None:
         module.procedures += [
             emit_drop_procedure(sender, receiver, tables) for sender, receiver in list_links(protocol)
         ]
-    for procedure in _sort_procedures(module):
-        declared = protocol.procedure(procedure)
+    for declared in sort_callees_first(protocol.procedures):
         text = translate_procedure(
-            tables.procedures[procedure], declared.kind, declared.parameters, declared.body, tables
+            tables.procedures[declared.name], declared.kind, declared.parameters, declared.body, tables
         )
         module.procedures.append(quote_source(declared.span, tables) + text)
     for kind in protocol.kinds:
@@ -187,46 +187,6 @@ def write_procedures(module: Module) -> None:
         ]
     if protocol.leader is not None:
         module.procedures.append(_render_leader_history(module))
-
-
-def _sort_procedures(module: Module) -> list[str]:
-    """Return the procedure names in topological order, callees first."""
-    protocol = module.instance.protocol
-    ordered: dict[str, None] = {}
-
-    def visit(block: tuple[ir.Statement, ...]) -> None:
-        for statement in block:
-            match statement:
-                case ir.If():
-                    for arm in statement.arms:
-                        visit(arm.body)
-                case ir.For():
-                    visit(statement.body)
-                case ir.Call(name):
-                    if name not in ordered:
-                        visit(protocol.procedure(name).body)
-                        ordered[name] = None
-                case (
-                    ir.Assign()
-                    | ir.Send()
-                    | ir.Broadcast()
-                    | ir.Reset()
-                    | ir.Stop()
-                    | ir.Let()
-                    | ir.Pass()
-                    | ir.Assert()
-                    | ir.Unreachable()
-                    | ir.Wait()
-                    | ir.Choose()
-                ):
-                    pass
-                case _:
-                    assert_never(statement)
-
-    for procedure in protocol.procedures:
-        visit(procedure.body)
-        ordered.setdefault(procedure.name)
-    return list(ordered)
 
 
 def _render_bound_check(module: Module, kind: ir.ProcessKind) -> str:
@@ -389,29 +349,6 @@ def may_pass(module: Module, handler: ir.Handler) -> bool:
 
 def _collect_effects(module: Module, block: tuple[ir.Statement, ...]) -> tuple[set[str], set[str]]:
     """Return the variables that the statements may assign, and the messages that they may send."""
-    assigned: set[str] = set()
-    sent: set[str] = set()
-    for statement in block:
-        inner: list[tuple[ir.Statement, ...]] = []
-        match statement:
-            case ir.Assign(variable):
-                assigned.add(variable)
-            case ir.Send(message) | ir.Broadcast(message):
-                sent.add(message)
-            case ir.If(arms):
-                inner = [arm.body for arm in arms]
-            case ir.For():
-                inner = [statement.body]
-            case ir.Call(name):
-                inner = [module.instance.protocol.procedure(name).body]
-            case (
-                ir.Reset() | ir.Stop() | ir.Let() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose()
-            ):
-                pass
-            case _:
-                assert_never(statement)
-        for part in inner:
-            more_assigned, more_sent = _collect_effects(module, part)
-            assigned |= more_assigned
-            sent |= more_sent
-    return assigned, sent
+    nodes = list(walk_with_callees(module.instance.protocol, block))
+    assigned = {node.variable for node in nodes if isinstance(node, ir.Assign)}
+    return assigned, {node.message for node in nodes if isinstance(node, ir.Send | ir.Broadcast)}

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import assert_never
 
-from oneleader.codegen.inline import is_scalar, kind_of, mentions
 from oneleader.codegen.instance import Names, format_comment, quote
 from oneleader.codegen.murphi.expressions import Scope, translate_scalar, translate_set, translate_value
 from oneleader.codegen.murphi.names import Tables, translate_type
@@ -15,7 +14,8 @@ from oneleader.codegen.ranges import exceeds_type
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.source import Span
-from oneleader.spec.traversal import inline_definitions, walk_expression
+from oneleader.spec.traversal import contains_node, find_nodes, inline_definitions, walk_expression
+from oneleader.spec.types import is_scalar, kind_of
 
 
 @dataclass
@@ -195,7 +195,7 @@ def _assign(statement: ir.Assign, body: Body) -> list[str]:
         lines += emit_range_check(new_value, stored, given, reason, statement.span)
     if stored is not declared and statement.key is None:
         # The same value is stored under every key, so it must not change during the loop.
-        if mentions(written, statement.variable):
+        if _reads_variable(written, statement.variable):
             copy = body.declare(f"new_{statement.variable}", stored)
             lines += store(copy, stored, new_value, body)
             new_value = read_variable(copy, stored)
@@ -210,7 +210,7 @@ def _translate_key(statement: ir.Assign, stored: types.Type, lines: list[str], b
     """Translate the key of a map. It is copied first if storing a set under it could change it."""
     assert statement.key is not None
     key = translate_scalar(statement.key, body.scope)
-    if isinstance(stored, types.SetType) and mentions(
+    if isinstance(stored, types.SetType) and _reads_variable(
         inline_definitions(statement.key, body.made.instance.protocol), statement.variable
     ):
         copy = body.declare("key", types.ProcessType(kind_of(statement.key.type)))
@@ -247,7 +247,7 @@ def _is_pointwise(tree: ir.Expression, variable: str, own: ir.Expression) -> boo
         return True
     if isinstance(tree, ir.SetOperation):
         return _is_pointwise(tree.left, variable, own) and _is_pointwise(tree.right, variable, own)
-    return not mentions(tree, variable)
+    return not _reads_variable(tree, variable)
 
 
 # Loops and calls -----------------------------------------------------------------------------------------------------
@@ -281,35 +281,10 @@ def read_set(place: str, of: types.Type) -> SetCode:
 
 
 def _may_assign(block: tuple[ir.Statement, ...], read: ir.Expression) -> bool:
-    for statement in block:
-        match statement:
-            case ir.Assign():
-                if mentions(read, statement.variable):
-                    return True
-            case ir.If():
-                if any(_may_assign(arm.body, read) for arm in statement.arms):
-                    return True
-            case ir.For():
-                if _may_assign(statement.body, read):
-                    return True
-            case ir.Call():
-                return True
-            case (
-                ir.Send()
-                | ir.Broadcast()
-                | ir.Reset()
-                | ir.Stop()
-                | ir.Let()
-                | ir.Pass()
-                | ir.Assert()
-                | ir.Unreachable()
-                | ir.Wait()
-                | ir.Choose()
-            ):
-                pass
-            case _:
-                assert_never(statement)
-    return False
+    assignments = find_nodes(block, ir.Assign)
+    return contains_node(block, ir.Call) or any(
+        _reads_variable(read, assignment.variable) for assignment in assignments
+    )
 
 
 def _call(statement: ir.Call, body: Body) -> list[str]:
@@ -409,3 +384,8 @@ def _translate_message_arguments(
 def quote_source(span: Span, tables: Tables) -> str:
     """Return comment lines that quote the spec's source."""
     return format_comment("--", quote(tables.instance.protocol.source, span))
+
+
+def _reads_variable(expression: ir.Expression, variable: str) -> bool:
+    """Return whether an inlined expression from a handler reads the given variable of its process."""
+    return any(read.variable == variable for read in find_nodes(expression, ir.Read))

@@ -10,12 +10,10 @@ from oneleader.codegen.python.quoting import INDENT, format_docstring
 from oneleader.codegen.python.statements import Emission, translate_block
 from oneleader.codegen.python.values import format_annotation
 from oneleader.spec import protocol as ir
+from oneleader.spec.events import EventKey, group_handlers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import EnumType
-
-EventKey = tuple[type[ir.Event], str]
-"""Identifies an event by its class and name, regardless of how a handler names its parameters."""
 
 
 @immutable
@@ -64,10 +62,7 @@ def allocate_function_names(
         name: name_for(name.replace(":", "_of_"))
         for name in (*(declared.name for declared in definitions), *procedures)
     }
-    events: dict[EventKey, list[ir.Handler]] = {}
-    for handler in protocol.handlers:
-        if handler.kind == kind:
-            events.setdefault(key_of(handler.event), []).append(handler)
+    events = group_handlers(protocol, kind)
     handlers = {
         event: tuple(
             (name_for(_handler_name(event) + (f"_{number}" if len(alternatives) > 1 else ""), frozenset()), handler)
@@ -77,14 +72,6 @@ def allocate_function_names(
     }
     entry_points = {event: name_for(event[1]) for event in events if event[0] in (ir.OnInput, ir.OnAction)}
     return FunctionNames(helpers, handlers, entry_points, frozenset(taken))
-
-
-def key_of(event: ir.Event) -> EventKey:
-    match event:
-        case ir.OnStart():
-            return ir.OnStart, ""
-        case ir.OnMessage(name) | ir.OnTimeout(name) | ir.OnInput(name) | ir.OnAction(name):
-            return type(event), name
 
 
 def _handler_name(event: EventKey) -> str:

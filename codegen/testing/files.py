@@ -21,8 +21,9 @@ from oneleader.codegen.testing.template_values import (
     Strategies,
     ValueStrategy,
 )
-from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind, Protocol
+from oneleader.spec.types import kind_of
 
 EXAMPLES, RUNS, FEWEST, FAULTS = 100, 100, 8, 30
 """The numbers of examples and of runs per test, and the minimum and maximum number of faults per run."""
@@ -106,7 +107,7 @@ def _describe_package(protocol: Protocol, place: PackageLocation) -> PackageUnde
         sha256=protocol.source.sha256,
         processes=processes,
         imports="\n".join(f"from {modules[kind]} import PROCESS as {name}" for kind, name in processes.items()),
-        founders=next(map(kind_of, find_founder_variables(protocol)), ""),
+        founders=next((kind_of(variable.type) for variable in find_founder_variables(protocol)), ""),
     )
 
 

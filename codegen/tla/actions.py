@@ -8,7 +8,6 @@ from typing import assert_never
 
 from oneleader.codegen.instance import (
     compute_link_capacity,
-    find_handlers,
     find_message_handlers,
     find_timeout_handlers,
     format_comment,
@@ -32,6 +31,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.environment import ABLE, Flag, Flags
+from oneleader.spec.events import group_handlers
 from oneleader.spec.instance import Instance
 from oneleader.spec.source import NOWHERE, Span
 
@@ -431,10 +431,10 @@ def define_local_actions(module: TlaModule, kind: ir.ProcessKind) -> None:
                 action = Action(to_camel_case("ignore_timeout", timer.name), ("self",), guards, effects, handled=False)
                 action.remark = IGNORED
             define_action(module, action, binder)
-    for handler in protocol.handlers:
-        if handler.kind != kind.name or not isinstance(handler.event, ir.OnAction | ir.OnInput):
+    for handlers in map(tuple, group_handlers(protocol, kind.name).values()):
+        handler = handlers[0]
+        if not isinstance(handler.event, ir.OnAction | ir.OnInput):
             continue
-        handlers = find_handlers(protocol, kind.name, handler.event)
         effects = create_effects(module, kind.name)
         binders, parameters = [binder], ["self"]
         locals_of: dict[int, Text] = {}

@@ -6,7 +6,6 @@ import re
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
-from oneleader.codegen.inline import kind_of
 from oneleader.codegen.instance import InexpressibleError, Names
 from oneleader.codegen.ranges import Ranges, exceeds_type
 from oneleader.codegen.tla.expressions import (
@@ -30,7 +29,7 @@ from oneleader.codegen.tla.expressions import (
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.source import Span
-from oneleader.spec.types import IntType, MapType, NatType, OptionType, Type, find_numeric_type
+from oneleader.spec.types import IntType, MapType, NatType, OptionType, Type, find_numeric_type, kind_of
 
 NOBODY = Text("{}")
 """The empty set of messages."""
@@ -329,21 +328,21 @@ def _run_for(statement: ir.For, effects: Effects) -> None:
             continue
         old = effects.get_value(variable)
         entry = _entry_at(after, name)
-        whole = conditional(member, _wrap_in_lets(inner, entry), Text(f"{old.as_operand()}[{name.text}]"))
+        whole = conditional(member, bind_used_lets(inner, entry), Text(f"{old.as_operand()}[{name.text}]"))
         effects.values[variable] = Text(f"[{name.text} \\in {everyone} |-> {whole.text}]")
     for demand in inner.demands:
-        condition = _wrap_in_lets(inner, demand.condition)
+        condition = bind_used_lets(inner, demand.condition)
         every = Text(f"\\A {name.text} \\in {domain.as_operand()} : {condition.text}", OTHER)
         effects.demands.append(Assertion(guard_by_path(effects.path, every), demand.message))
     for bound in inner.within:
-        every = Text(f"\\A {name.text} \\in {domain.as_operand()} : {_wrap_in_lets(inner, bound).text}", OTHER)
+        every = Text(f"\\A {name.text} \\in {domain.as_operand()} : {bind_used_lets(inner, bound).text}", OTHER)
         effects.within.append(guard_by_path(effects.path, every))
     if inner.sent.text != "{}":
-        each = _wrap_in_lets(inner, inner.sent)
+        each = bind_used_lets(inner, inner.sent)
         effects.sent = _union(effects.sent, Text(f"UNION {{{each.text} : {name.text} \\in {domain.text}}}", OTHER))
     for link, value in inner.out.items():
         # An iteration sends only to its own element, so the target receives what its iteration sends.
-        each = _wrap_in_lets(inner, value)
+        each = bind_used_lets(inner, value)
         renamed = Text(f"LET {name.text} == {effects.target.text} IN {each.text}", OTHER)
         inside = binary(effects.target, "\\in", domain)
         _append_to_link(link, conditional(inside, renamed, empty_link(effects)), effects)
@@ -357,7 +356,7 @@ def _entry_at(after: Text, key: Text) -> Text:
     return Text(f"{after.as_operand()}[{key.text}]")
 
 
-def _wrap_in_lets(effects: Effects, value: Text) -> Text:
+def bind_used_lets(effects: Effects, value: Text) -> Text:
     """Wrap an expression in the LET definitions that it uses."""
     needed = find_used_lets(effects.lets, [value])
     if not needed:

@@ -10,14 +10,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import assert_never
 
-from oneleader.codegen.inline import kind_of
 from oneleader.codegen.instance import Names
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.pairs import expand_pair_quantifier
 from oneleader.spec.traversal import inline_definitions, walk_expression
-from oneleader.spec.types import Value
+from oneleader.spec.types import Value, kind_of
 
 ATOM, SUM, COMPARISON, OTHER = range(4)
 OPPOSITE = {"=": "#", "#": "=", "\\in": "\\notin", "\\notin": "\\in", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}

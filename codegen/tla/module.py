@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from oneleader.codegen.inline import list_called_definitions
 from oneleader.codegen.instance import (
     InexpressibleError,
     Names,
@@ -29,7 +28,7 @@ from oneleader.codegen.tla.actions import (
     define_local_actions,
     quote_source,
 )
-from oneleader.codegen.tla.effects import Effects, empty_link, find_used_lets
+from oneleader.codegen.tla.effects import Effects, bind_used_lets, empty_link
 from oneleader.codegen.tla.expressions import KEYWORDS, Context, Text, TlaNames, all_of, translate_expression
 from oneleader.codegen.tla.properties import (
     StateInvariant,
@@ -45,6 +44,7 @@ from oneleader.spec.founders import FOUNDERS, find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Instance
 from oneleader.spec.protocol import ProcessKind
+from oneleader.spec.traversal import sort_callees_first
 
 BANNER_COLUMNS = 78
 
@@ -213,28 +213,16 @@ def _pluralize(name: str) -> str:
 
 def _translate_definitions(module: TlaModule) -> list[str]:
     """Return the protocol's definitions in dependency order, followed by the definitions of leadership."""
-    known, protocol = module.known, module.instance.protocol
-    texts: dict[str, str] = {}
-
-    def define(name: str) -> None:
-        definition = protocol.definition(name)
-        for other in list_called_definitions(definition, protocol):
-            if other not in texts:
-                define(other)
+    known = module.known
+    texts = []
+    for definition in sort_callees_first(module.instance.protocol.definitions):
         names = known.names.open_scope()
-        parameters = {p.identity: Text(names.allocate(p.name)) for p in definition.parameters}
-        own = [] if definition.kind is None else ["self"]
-        inside = Context(known, Text("self"), parameters, names)
-        listed = [*own, *(parameter.text for parameter in parameters.values())]
-        head = f"{known.definitions[name]}({', '.join(listed)})" if listed else known.definitions[name]
-        texts[name] = (
-            f"{quote_source(module, [definition.span])}{head} == {translate_expression(definition.body, inside).text}\n"
-        )
-
-    for definition in protocol.definitions:
-        if definition.name not in texts:
-            define(definition.name)
-    return [*texts.values(), *_define_leadership(module)]
+        parameters = {parameter.identity: Text(names.allocate(parameter.name)) for parameter in definition.parameters}
+        listed = [*(["self"] if definition.kind else []), *(parameter.text for parameter in parameters.values())]
+        head = known.definitions[definition.name] + (f"({', '.join(listed)})" if listed else "")
+        body = translate_expression(definition.body, Context(known, Text("self"), parameters, names))
+        texts.append(f"{quote_source(module, [definition.span])}{head} == {body.text}\n")
+    return [*texts, *_define_leadership(module)]
 
 
 def _define_leadership(module: TlaModule) -> list[str]:
@@ -292,24 +280,24 @@ def _define_init(module: TlaModule) -> str:
         effects = _run_initialization(module, kind, Text("self"))
         members = known.kinds[kind.name]
         for demand in effects.demands:
-            condition = _with_lets(effects, demand.condition)
+            condition = bind_used_lets(effects, demand.condition).text
             asserted.append(f'\\A self \\in {members} : Assert({condition}, "{demand.message}")')
         for variable in kind.variables:
-            after = _with_lets(effects, effects.values[variable.name])
+            after = bind_used_lets(effects, effects.values[variable.name]).text
             parts.append(f"{known.variables[kind.name, variable.name]} = [self \\in {members} |-> {after}]")
         for timer in kind.timers:
-            armed = _with_lets(effects, effects.armed[timer.name])
+            armed = bind_used_lets(effects, effects.armed[timer.name]).text
             parts.append(f"{known.armed[kind.name, timer.name]} = [self \\in {members} |-> {armed}]")
         if kind.name in known.up:
             parts.append(f"{known.up[kind.name]} = [self \\in {members} |-> TRUE]")
         if effects.sent.text != "{}":
-            sent.append(f"UNION {{{_with_lets(effects, effects.sent)} : self \\in {members}}}")
+            sent.append(f"UNION {{{bind_used_lets(effects, effects.sent).text} : self \\in {members}}}")
     if module.messages:
         union = " \\cup ".join(f"({each})" for each in sent)
         parts.append(f"{module.messages} = {union or '{}'}")
     for (sender, receiver), link in module.links.items():
         effects = _run_initialization(module, instance.protocol.kind(sender), Text("l[1]"))
-        out = _with_lets(effects, effects.out.get((sender, receiver), empty_link(effects)))
+        out = bind_used_lets(effects, effects.out.get((sender, receiver), empty_link(effects))).text
         parts.append(f"{link} = [l \\in {known.kinds[sender]} \\X {known.kinds[receiver]} |-> {out}]")
     parts += [f"{module.sides} = {{}}"] if module.sides else []
     parts += [f"{counter} = 0" for counter in module.counters.values()]
@@ -330,13 +318,6 @@ def _run_initialization(module: TlaModule, kind: ProcessKind, me: Text) -> Effec
         effects.armed[timer.name] = Text("FALSE")
     start(module, kind, effects)
     return effects
-
-
-def _with_lets(effects: Effects, value: Text) -> str:
-    needed = find_used_lets(effects.lets, [value])
-    if not needed:
-        return value.text
-    return "LET " + " ".join(f"{name} == {given.text}" for name, given in needed) + f" IN {value.text}"
 
 
 def _define_next(module: TlaModule) -> str:

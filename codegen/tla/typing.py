@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
 from typing import assert_never
 
+from oneleader.codegen.instance import list_declared_types
 from oneleader.codegen.tla.actions import TlaModule
-from oneleader.spec.protocol import Handler, OnInput, ProcessKind
+from oneleader.spec.protocol import ProcessKind
+from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -36,12 +37,13 @@ def annotate(module: TlaModule) -> list[str]:
     if module.links:
         return ["the network keeps messages in per-link queues or bags"]
     reasons: list[str] = []
-    of_none = sorted(
-        {format_apalache_type(of, module) for of in _list_optional_types(_list_declared_types(module))}
-    ) or [PROCESS]
+    optional_types = [
+        option.of for option in find_nodes(tuple(list_declared_types(module.instance.protocol)), OptionType)
+    ]
+    of_none = sorted({format_apalache_type(of, module) for of in optional_types}) or [PROCESS]
     if len(of_none) > 1 or of_none[0] not in NONE_OF:
         reasons.append(f"`none` would need several types: {' and '.join(of_none)}")
-    if any(isinstance(of, IntType) and of.low < 0 for of in _list_optional_types(_list_declared_types(module))):
+    if any(isinstance(of, IntType) and of.low < 0 for of in optional_types):
         reasons.append("`none` could not be distinguished from negative numbers")
     fields = _fields(module, reasons)
     if reasons:
@@ -129,33 +131,3 @@ def _choose_default(of: str) -> str:
     if of == PROCESS:
         return ""
     return "{}" if of.startswith("Set(") else {"Bool": "FALSE", "Str": '""'}.get(of, "0")
-
-
-def _list_declared_types(module: TlaModule) -> Iterator[Type]:
-    protocol = module.instance.protocol
-    for kind in protocol.kinds:
-        yield from (variable.type for variable in kind.variables)
-    for message in protocol.messages:
-        yield from (of for _, of in message.parameters)
-    for parameters in (*(p.parameters for p in protocol.procedures), *(d.parameters for d in protocol.definitions)):
-        yield from (parameter.type for parameter in parameters)
-    yield from (of for handler in protocol.handlers for of in _list_input_types(handler))
-
-
-def _list_input_types(handler: Handler) -> Iterator[Type]:
-    if isinstance(handler.event, OnInput):
-        yield from (parameter.type for parameter in handler.event.parameters)
-
-
-def _list_optional_types(types: Iterable[Type]) -> Iterator[Type]:
-    """Yield the inner type of each option among the types."""
-    for of in types:
-        match of:
-            case OptionType(inner):
-                yield inner
-            case MapType(_, inner):
-                yield from _list_optional_types([inner])
-            case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
-                pass
-            case _:
-                assert_never(of)

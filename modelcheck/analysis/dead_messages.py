@@ -390,8 +390,7 @@ class _ReceiverAnalysis:
 
 def _find_unicast_messages(protocol: Protocol) -> frozenset[str]:
     """Return the messages that appear in a `send`. Unlike broadcasts, these can reach their own sender."""
-    bodies = (*(handler.body for handler in protocol.handlers), *(item.body for item in protocol.procedures))
-    return frozenset(part.message for part in find_nodes(bodies, ir.Send))
+    return frozenset(part.message for part in find_nodes(protocol.routines, ir.Send))
 
 
 # Abstract execution of handlers --------------------------------------------------------------------------------------

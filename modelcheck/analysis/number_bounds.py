@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from typing import assert_never
+from typing import TypeVar, assert_never
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.diagnostics import Diagnostic, SpecError
@@ -17,8 +17,9 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.intervals import ZERO_INTERVAL, Interval, hull, initial_interval, interval_of
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.types import IntType, NatType, Type, find_numeric_type
+from oneleader.spec.types import IntType, Type, find_numeric_type, is_nat
 
+Key = TypeVar("Key")
 MAX_ROUNDS = 64
 """The number of rounds, plus one per variable and message, after which a growing value counts as unbounded.
 
@@ -130,7 +131,7 @@ def _report_unbounded(ranges: _Ranges) -> Iterator[Diagnostic]:
     named = False
     for kind in ranges.protocol.kinds:
         for variable in kind.variables:
-            if ("variable", kind.name, variable.name) in ranges.grown:
+            if (kind.name, variable.name) in ranges.grown:
                 named = True
                 yield Diagnostic(
                     "E0501",
@@ -171,7 +172,9 @@ def _widen_statements(statements: tuple[ir.Statement, ...], kind: str, ranges: _
                     _widen_variable(place, _interval_in(statement.value, kind, ranges), ranges)
             case ir.Let():
                 if find_numeric_type(statement.value.type) is not None:
-                    _widen_computed(statement.local, _interval_in(statement.value, kind, ranges), ranges)
+                    _widen(
+                        ranges.computed, statement.local.identity, _interval_in(statement.value, kind, ranges), ranges
+                    )
             case ir.Call():
                 parameters = ranges.protocol.procedure(statement.procedure).parameters
                 for parameter, argument in zip(parameters, statement.arguments, strict=True):
@@ -179,11 +182,10 @@ def _widen_statements(statements: tuple[ir.Statement, ...], kind: str, ranges: _
                         _widen_local(parameter, _interval_in(argument, kind, ranges), ranges)
             case ir.Send() | ir.Broadcast():
                 for position, argument in enumerate(statement.arguments):
-                    if (
-                        find_numeric_type(ranges.protocol.message(statement.message).parameters[position][1])
-                        is not None
-                    ):
-                        _widen_argument((statement.message, position), _interval_in(argument, kind, ranges), ranges)
+                    slot = statement.message, position
+                    if (number_type := find_numeric_type(_argument_type(ranges.protocol, slot))) is not None:
+                        interval = _clip_to_type(_interval_in(argument, kind, ranges), number_type)
+                        _widen(ranges.arguments, slot, interval, ranges)
             case ir.Reset() | ir.Stop() | ir.Pass() | ir.Assert() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:
@@ -196,37 +198,18 @@ def _widen_variable(place: tuple[str, str], interval: Interval, ranges: _Ranges)
     if place in ranges.limits:
         # Jump straight to a declared bound, because counting up to it would take one round per value.
         high = ranges.limits[place] if high > ranges.variables[place][1] else ranges.variables[place][1]
-    old = ranges.variables[place]
-    new = hull(old, (low, high))
-    if new != old:
-        ranges.variables[place] = new
-        ranges.grown.add(("variable", *place))
-
-
-def _widen_argument(place: tuple[str, int], interval: Interval, ranges: _Ranges) -> None:
-    low, high = _clip_to_type(interval, find_numeric_type(_argument_type(ranges.protocol, place)))
-    old = ranges.arguments.get(place, (low, high))
-    new = hull(old, (low, high))
-    if new != ranges.arguments.get(place):
-        ranges.arguments[place] = new
-        ranges.grown.add(("argument", *place))
+    _widen(ranges.variables, place, (low, high), ranges)
 
 
 def _widen_local(local: ir.Local, interval: Interval, ranges: _Ranges) -> None:
-    low, high = _clip_to_type(interval, find_numeric_type(local.type))
-    old = ranges.locals.get(local.identity, (low, high))
-    new = hull(old, (low, high))
-    if new != ranges.locals.get(local.identity):
-        ranges.locals[local.identity] = new
-        ranges.grown.add(("local", local.identity))
+    _widen(ranges.locals, local.identity, _clip_to_type(interval, find_numeric_type(local.type)), ranges)
 
 
-def _widen_computed(local: ir.Local, interval: Interval, ranges: _Ranges) -> None:
-    old = ranges.computed.get(local.identity)
-    new = interval if old is None else hull(old, interval)
-    if new != old:
-        ranges.computed[local.identity] = new
-        ranges.grown.add(("local", local.identity))
+def _widen(table: dict[Key, Interval], key: Key, interval: Interval, ranges: _Ranges) -> None:
+    widened = hull(table.get(key, interval), interval)
+    if widened != table.get(key):
+        table[key] = widened
+        ranges.grown.add(key)
 
 
 @immutable
@@ -275,11 +258,6 @@ def _clip_to_type(interval: Interval, of: Type | None) -> Interval:
     if isinstance(of, IntType):
         return of.low, of.high
     return max(interval[0], 0), max(interval[1], 0)
-
-
-def is_nat(of: Type) -> bool:
-    """Return whether a type holds numbers that only a bound limits."""
-    return isinstance(find_numeric_type(of), NatType)
 
 
 def _variable_type(protocol: Protocol, place: tuple[str, str]) -> Type:

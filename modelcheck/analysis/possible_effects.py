@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import assert_never
 
 from oneleader.modelcheck.analysis.partial_eval import UNKNOWN, KnownScope, evaluate_partially
-from oneleader.modelcheck.semantics.evaluate import Scope, evaluate, kind_of
+from oneleader.modelcheck.semantics.evaluate import Scope, evaluate
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
@@ -27,6 +27,7 @@ from oneleader.spec.types import (
     Type,
     Value,
     in_range,
+    kind_of,
 )
 
 MAX_PATHS = 20_000
@@ -212,15 +213,6 @@ def abstract_numbers(of: Type, value: Value, exact_up_to: int) -> Value:
             assert_never(of)
 
 
-def _eval_connective(connective: ir.Connective, left: Value, right: Value) -> Value:
-    if connective is ir.Connective.IMPLIES:
-        left = UNKNOWN if left is UNKNOWN else not left
-    dominant = connective is not ir.Connective.AND  # The operand value that decides the result.
-    if left is dominant or right is dominant:
-        return dominant
-    return UNKNOWN if left is UNKNOWN or right is UNKNOWN else not dominant
-
-
 def with_entry(values: tuple[Value, ...], index: int, value: Value) -> tuple[Value, ...]:
     return (*values[:index], value, *values[index + 1 :])
 
@@ -231,3 +223,13 @@ def bind_local(run: AbstractPath, identity: int, value: Value) -> AbstractPath:
     if value is not UNKNOWN:
         locals_[identity] = value
     return replace(run, locals=locals_)
+
+
+def _eval_connective(connective: ir.Connective, left: Value, right: Value) -> Value:
+    """Apply a connective to operands that may be `UNKNOWN`."""
+    if connective is ir.Connective.IMPLIES:
+        left = UNKNOWN if left is UNKNOWN else not left
+    dominant = connective is not ir.Connective.AND  # The operand value that decides the result.
+    if left is dominant or right is dominant:
+        return dominant
+    return UNKNOWN if left is UNKNOWN or right is UNKNOWN else not dominant

@@ -9,7 +9,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.expressions import Context
-from oneleader.modelcheck.native.handlers import Bounds, EventFunction, is_same_event
+from oneleader.modelcheck.native.handlers import Bounds, EventFunction
 from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actions
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import emit_row_address
@@ -17,6 +17,7 @@ from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelErr
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.spec import protocol as ir
+from oneleader.spec.events import group_handlers
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.types import Type
@@ -120,16 +121,8 @@ class EmitContext:
 
     def functions(self) -> Iterator[EventFunction]:
         for kind in self.model.protocol.kinds:
-            seen: list[ir.Handler] = []
-            for handler in self.model.protocol.handlers:
-                if handler.kind != kind.name or any(is_same_event(handler.event, other.event) for other in seen):
-                    continue
-                seen.append(handler)
-                same = tuple(
-                    h
-                    for h in self.model.protocol.handlers
-                    if h.kind == kind.name and is_same_event(h.event, handler.event)
-                )
+            for handlers in group_handlers(self.model.protocol, kind.name).values():
+                handler, same = handlers[0], tuple(handlers)
                 parameters: tuple[Type, ...] = ()
                 match handler.event:
                     case ir.OnMessage(message, locals_, sender):

@@ -10,12 +10,11 @@ from oneleader.modelcheck.native.history_variables import quantify_leaders, quan
 from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_constant, fresh_name, local_name
-from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.types import MapType, OptionType
+from oneleader.spec.types import MapType, OptionType, kind_of
 
 
 @immutable

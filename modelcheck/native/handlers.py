@@ -322,16 +322,6 @@ class EventFunction:
     parameters: tuple[Type, ...]
 
 
-def is_same_event(one: ir.Event, other: ir.Event) -> bool:
-    match one, other:
-        case (ir.OnMessage(), ir.OnMessage()):
-            return one.message == other.message
-        case (ir.OnInput(), ir.OnInput()):
-            return one.name == other.name
-        case _:
-            return one == other
-
-
 def iter_assigned_variables(body: tuple[ir.Statement, ...], emitter: Emitter) -> Iterator[str]:
     """Yield the variables that `body` assigns, including those in the procedures that it calls."""
     nodes = walk_with_callees(emitter.layout.model.protocol, body)

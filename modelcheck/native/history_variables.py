@@ -12,8 +12,8 @@ from oneleader.modelcheck.native.parameters import emit_bits, emit_number
 from oneleader.modelcheck.native.rows import emit_mask, emit_row_address
 from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType
 from oneleader.modelcheck.native.values import fresh_name, local_name
-from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.spec.protocol import LeaderQuantification, Local, Message, MessageQuantification, Quantifier
+from oneleader.spec.types import kind_of
 
 
 def quantify_messages(part: MessageQuantification, body: str, layout: Layout, rows: str) -> str:

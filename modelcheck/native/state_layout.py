@@ -271,8 +271,7 @@ class Layout:
         """The messages that some handler sends."""
         sent: dict[str, bool] = {}
         protocol = self.model.protocol
-        bodies = [handler.body for handler in protocol.handlers] + [p.body for p in protocol.procedures]
-        for statement in walk_nodes(tuple(bodies)):
+        for statement in walk_nodes(protocol.routines):
             if isinstance(statement, Send):
                 sent[statement.message] = False
             elif isinstance(statement, Broadcast):

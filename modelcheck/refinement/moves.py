@@ -22,11 +22,9 @@ from oneleader.modelcheck.proof.encode.values import (
     make_founders_set,
 )
 from oneleader.modelcheck.refinement.formulas import FlatValue, Formula, TermTranslator
-from oneleader.modelcheck.semantics.evaluate import kind_of as kind_in
 from oneleader.modelcheck.semantics.model import Name, Step, StepKind
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.spec.environment import RECOVERY, Flag, ProcessStep, StateLoss, may_be_down, steps_of_faults
-from oneleader.spec.founders import kind_of
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Expression, Fault, Handler, Local, Message, OnInput, OnMessage, OnStart, OnTimeout
 from oneleader.spec.types import (
@@ -41,6 +39,7 @@ from oneleader.spec.types import (
     SetType,
     Type,
     Value,
+    kind_of,
 )
 
 Own = Mapping[str, FlatValue]
@@ -215,7 +214,7 @@ class Process:
         self, handler: Handler, run: HandlerState
     ) -> Iterator[tuple[tuple[Name, ...], Term, HandlerState]]:
         setting = self.words.setting
-        kinds = [kind_in(declared.local.type) for declared in handler.choices]
+        kinds = [kind_of(declared.local.type) for declared in handler.choices]
         for numbers in product(*(range(len(setting.processes[kind])) for kind in kinds)):
             chosen = tuple(map(Name, kinds, numbers))
             is_allowed = TRUE
@@ -301,7 +300,7 @@ class Process:
         if forgets is StateLoss.NOTHING:
             return run
         fresh = {
-            variable.name: make_founders_set(kind_of(variable))
+            variable.name: make_founders_set(kind_of(variable.type))
             if variable.founders
             else from_constant(variable.initial, variable.type)
             for variable in run.setting.kinds[run.kind].variables

@@ -22,10 +22,10 @@ from oneleader.modelcheck.refinement.reference import (
 )
 from oneleader.modelcheck.semantics.model import Name, Packet, ProcessState, StepKind
 from oneleader.modelcheck.semantics.reference import iter_candidate_steps
-from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE
-from oneleader.spec.types import BOOL, ProcessType, Type, Value
+from oneleader.spec.types import BOOL, ProcessType, Type, Value, kind_of
 
 
 class SolverTimeoutError(Exception):
@@ -144,7 +144,7 @@ class _RefinementQueries:
             assumptions += [
                 is_founder
                 for variable in find_founder_variables(self.pair.core)
-                for is_founder in words.founders(kind_of(variable))
+                for is_founder in words.founders(kind_of(variable.type))
             ]
         return assumptions if move.step is FIRST else [*assumptions, *invariants]
 
@@ -234,7 +234,7 @@ class _RefinementQueries:
         def value(held: FlatValue, of: Type) -> Value:
             return words.decode(map(evaluate, held), of)
 
-        founding = (words.founders(kind_of(variable)) for variable in find_founder_variables(self.pair.full))
+        founding = (words.founders(kind_of(variable.type)) for variable in find_founder_variables(self.pair.full))
         founders = next((frozenset(n for n, item in enumerate(held) if evaluate(item)) for held in founding), None)
         both = build_model_pair(self.pair, self.size, founders)
         me, *parameters = (value(held, of) for held, of in self._iter_parameters(move))

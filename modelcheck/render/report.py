@@ -327,16 +327,7 @@ def _format_properties(verdict: Verdict) -> Iterator[str]:
 
 
 def describe_network(network: Network) -> str:
-    words = [
-        word
-        for word, is_enabled in (
-            ("loss", network.loss),
-            ("duplication", network.duplication),
-            ("reordering", network.reordering),
-        )
-        if is_enabled
-    ]
-    return ", ".join(words) or "reliable, in order on each link"
+    return ", ".join(network.faults) or "reliable, in order on each link"
 
 
 COVERED = "already modelled, because any process may be arbitrarily slow"

@@ -14,7 +14,7 @@ from typing import Any, TypeVar, assert_never
 
 import msgspec
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.replay.trace_format import File, PacketPart, ProcessPart, RestPart, StatePart, StepPart
 from oneleader.modelcheck.replay.trace_writer import (
     BOUNDED_RESPONSE_VERSION,
@@ -58,6 +58,7 @@ from oneleader.spec.types import (
     Type,
     Value,
     in_range,
+    is_nat,
 )
 
 

@@ -12,11 +12,12 @@ from oneleader.modelcheck.semantics.initial_states import enumerate_given_values
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.founders import assign_founders, expand_founder_choices, kind_of
+from oneleader.spec.founders import assign_founders, expand_founder_choices
 from oneleader.spec.names import STANDARD_PROPERTIES
 from oneleader.spec.protocol import Check, ProcessKind, Property, PropertyKind, Protocol, Row
 from oneleader.spec.show import show_value
 from oneleader.spec.size_limits import check_loop_cost
+from oneleader.spec.types import kind_of
 
 DEFAULT_CHANNEL = 2
 """The default link capacity in messages. It does not apply to a monotonic message set."""
@@ -154,8 +155,8 @@ def describe_sizes(model: Model) -> str:
     founding = next(
         (variable for kind in model.protocol.kinds for variable in kind.variables if variable.founders), None
     )
-    if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding)):
-        kind = kind_of(founding)
+    if founding is not None and 0 < (count := len(founding.initial)) < model.size(kind_of(founding.type)):
+        kind = kind_of(founding.type)
         names = ", ".join(f"{kind}{number + 1}" for number in sorted(founding.initial))
         parts.append(f"{count} founder{'' if count == 1 else 's'}" + (f" ({names})" * model.kinds[kind].ordered))
     return ", ".join(parts)

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import chain, combinations, permutations
-from operator import add, eq, ge, gt, le, lt, mul, ne, sub
+from operator import eq, ge, gt, le, lt, ne
 from typing import Any, assert_never
 
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, State, link_order, packet_order
 from oneleader.spec import protocol as ir
 from oneleader.spec import types
 from oneleader.spec.immutable import immutable
+from oneleader.spec.types import kind_of
 
 
 @immutable
@@ -53,28 +54,19 @@ def compare(comparison: ir.Comparison, left: types.Value, right: types.Value) ->
 
 
 def apply_operator(operator: ir.Operator, left: int, right: int) -> int:
-    return OPERATIONS[operator](left, right)
-
-
-def kind_of(of: types.Type) -> str:
-    """Return the process type of a process, an optional process, or a set of processes."""
-    match of:
-        case types.ProcessType(kind):
-            return kind
-        case types.OptionType(types.ProcessType(kind)) | types.SetType(types.ProcessType(kind)):
-            return kind
-        case (
-            types.BoolType()
-            | types.EnumType()
-            | types.NatType()
-            | types.IntType()
-            | types.NumberType()
-            | types.OptionType()
-            | types.MapType()
-        ):
-            raise TypeError(f"no process: {of}")
+    match operator:
+        case ir.Operator.PLUS:
+            return left + right
+        case ir.Operator.MINUS:
+            return left - right
+        case ir.Operator.TIMES:
+            return left * right
+        case ir.Operator.MINIMUM:
+            return min(left, right)
+        case ir.Operator.MAXIMUM:
+            return max(left, right)
         case _:
-            assert_never(of)
+            assert_never(operator)
 
 
 # One function for each class of expression ---------------------------------------------------------------------------
@@ -264,13 +256,6 @@ COMPARISONS: dict[ir.Comparison, Callable[[types.Value, types.Value], object]] =
     ir.Comparison.GREATER_EQUAL: ge,
 }
 
-OPERATIONS: dict[ir.Operator, Callable[[int, int], int]] = {
-    ir.Operator.PLUS: add,
-    ir.Operator.MINUS: sub,
-    ir.Operator.TIMES: mul,
-    ir.Operator.MINIMUM: min,
-    ir.Operator.MAXIMUM: max,
-}
 
 MEANINGS: dict[type, Callable[[Any, Scope], types.Value]] = {
     ir.Constant: lambda expression, _: expression.value,

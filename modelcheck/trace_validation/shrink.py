@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.replay.run import ReplayError, explain_violation
 from oneleader.modelcheck.semantics.handlers import on_packet, on_request, on_timeout
 from oneleader.modelcheck.semantics.model import Model, Packet, State, Step, StepKind, Successor
@@ -22,7 +22,7 @@ from oneleader.modelcheck.trace_validation.monitor import (
 )
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.protocol import Bound, FaultKind
-from oneleader.spec.types import Value
+from oneleader.spec.types import Value, is_nat
 
 DELIVERIES = (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP)
 

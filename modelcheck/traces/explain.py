@@ -10,14 +10,7 @@ from dataclasses import replace
 from itertools import product
 from typing import NamedTuple
 
-from oneleader.modelcheck.semantics.evaluate import (
-    Scope,
-    build_property_scope,
-    evaluate,
-    iter_bindings,
-    kind_of,
-    make_reader,
-)
+from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope, evaluate, iter_bindings, make_reader
 from oneleader.modelcheck.semantics.model import Failure, Model, Name, State
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
@@ -40,7 +33,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.show import merge_quantifiers, show, show_over, show_value
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import iter_subexpressions
-from oneleader.spec.types import BoolType
+from oneleader.spec.types import BoolType, kind_of
 
 MAX_WITNESSES = 3
 """The maximum number of additional witnesses listed for a quantifier. The rest are only counted."""

@@ -47,10 +47,9 @@ from oneleader.modelcheck.translation_validation.values import (
     coerce_to_type,
 )
 from oneleader.modelcheck.translation_validation.wiring import Names
-from oneleader.spec.founders import kind_of
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type
+from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type, kind_of
 
 
 @immutable
@@ -248,7 +247,7 @@ def build_restart_goals(both: PreState) -> list[Goal]:
             wanted = (
                 both.begun.values[name]
                 if variable.survives(disk_loss=False) and not is_new
-                else make_founders_set(kind_of(variable))
+                else make_founders_set(kind_of(variable.type))
                 if variable.founders
                 else from_constant(variable.initial, variable.type)
             )

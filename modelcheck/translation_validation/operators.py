@@ -34,7 +34,8 @@ from oneleader.modelcheck.translation_validation.values import (
     resolve_count,
     set_of,
 )
-from oneleader.spec.founders import FOUNDERS, find_founder_variables, kind_of
+from oneleader.spec.founders import FOUNDERS, find_founder_variables
+from oneleader.spec.types import kind_of
 
 SIGNS = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*"}
 PYTHONS = ("len", "min", "max")
@@ -54,7 +55,7 @@ def evaluate_subscript(setting: Setting, value: Value, index: Value, node: ast.A
         case AllProcesses(), StringValue(kind) if kind in setting.processes:
             return Members(kind, lambda _: logic.TRUE)
         case AllProcesses(), StringValue(word) if word == FOUNDERS and (of := find_founder_variables(setting.protocol)):
-            return make_founders_set(kind_of(of[0]))
+            return make_founders_set(kind_of(of[0].type))
         case Entries(kind, at), logic.Term() as key if key.sort == process_sort(kind):
             return at(key)
         case _:

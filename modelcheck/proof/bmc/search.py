@@ -15,7 +15,7 @@ import time
 from dataclasses import replace
 from enum import Enum
 
-from oneleader.modelcheck.analysis.number_bounds import compute_caps, is_nat
+from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry, ResultCache
 from oneleader.modelcheck.proof.bmc.step_templates import Choice
@@ -59,6 +59,7 @@ from oneleader.modelcheck.traces.trace import Trace, Violation
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, Bound, OnAction, OnInput, OnTimeout
+from oneleader.spec.types import is_nat
 
 INDUCTION_SECONDS = 20.0
 """The default time limit of one induction step. A solver may not terminate on quantified formulas."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from itertools import product
 
@@ -15,8 +15,6 @@ from oneleader.modelcheck.proof.encode.obligations import Obligation, negate_goa
 from oneleader.modelcheck.proof.encode.propositional import Clause, CnfBuilder, define_exact_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
-
-Meanings = Mapping[str, Callable[[tuple[Term, ...]], Term]]
 
 
 def obligation_to_cnf(setting: Setting, obligation: Obligation) -> tuple[tuple[Clause, ...], tuple[str, ...]]:

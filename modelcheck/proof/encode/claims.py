@@ -55,7 +55,6 @@ from oneleader.modelcheck.proof.encode.values import (
     as_term,
     at_most_one,
     encode_in_range,
-    has_range,
     read_variable,
 )
 from oneleader.modelcheck.semantics.properties import (
@@ -69,7 +68,7 @@ from oneleader.spec.lint import reads_of_step
 from oneleader.spec.own_quorum import find_local_quorum, is_own_quorum
 from oneleader.spec.protocol import Expression, GivenConstraint, Local, Property, PropertyKind
 from oneleader.spec.show import show
-from oneleader.spec.types import MapType, OptionType, ProcessType, Type
+from oneleader.spec.types import MapType, OptionType, ProcessType, Type, find_numeric_type
 
 LEADERS_ARE_RECORDED = "leaders_are_recorded"
 MINORITY_CANNOT_ELECT = "minority_cannot_elect"
@@ -443,7 +442,7 @@ def _encode_well_formed(setting: Setting, value: Symbolic, of: Type) -> Term:
             return at_most_one(setting, value)
         case MapType(key, inner), Entries(_, at):
             return setting.every(key.kind, lambda p: _encode_well_formed(setting, at(p), inner))
-        case _ if has_range(of):
+        case _ if find_numeric_type(of):
             return encode_in_range(setting, value, of)
         case _:
             return TRUE

@@ -184,10 +184,6 @@ def pop_column_value(setting: Setting, of: Type, left: list[Raw]) -> Value:
             assert_never(of)
 
 
-def list_column_sorts(setting: Setting, message: str) -> tuple[str, ...]:
-    return tuple(sort for _, of in setting.messages[message].parameters for sort in setting.columns(of))
-
-
 def process_number(of: Term) -> int:
     """Return the zero-based index of a process constant within its type."""
     assert of.operator == "constant" and of.sort == process_sort(of.sort.removeprefix("process/"))

@@ -12,6 +12,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
     View,
+    finite_values,
     fresh_variable,
     process_sort,
     quorum_sort,
@@ -30,11 +31,10 @@ from oneleader.modelcheck.proof.encode.values import (
     read_variable,
     unify_sorts,
 )
-from oneleader.modelcheck.semantics.evaluate import kind_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.types import IntType, ProcessType, SetType
+from oneleader.spec.types import IntType, ProcessType, SetType, kind_of
 
 
 @immutable
@@ -473,26 +473,11 @@ def _expand_quantifier(
 
 def expand_finite_quantifiers(setting: Setting, term: logic.Term) -> logic.Term:
     """Expand all quantifiers over small finite sorts, as a setting that is not `quantified` would have done."""
-    cache: dict[logic.Term, logic.Term] = {}
 
-    def expand(part: logic.Term) -> logic.Term:
-        result = cache.get(part)
-        if result is None:
-            result = logic.rebuild(part, tuple(map(expand, part.arguments))) if part.arguments else part
-            if result.operator in ("forall", "exists"):
-                *variables, body = result.arguments
-                result = _expand_quantifier(setting, tuple(variables), body, result.operator == "forall")
-            cache[part] = result
-        return result
+    def expand(part: logic.Term, arguments: tuple[logic.Term, ...]) -> logic.Term:
+        result = logic.rebuild(part, arguments)
+        if result.operator not in logic.QUANTIFIERS:
+            return result
+        return _expand_quantifier(setting, result.arguments[:-1], result.arguments[-1], result.operator == "forall")
 
-    return expand(term)
-
-
-def finite_values(setting: Setting, sort: str) -> tuple[logic.Term, ...] | None:
-    """Return all values of a sort, or None if they are unknown or too many."""
-    if sort == logic.BOOL:
-        return logic.FALSE, logic.TRUE
-    if sort.startswith("process/"):
-        return setting.processes.get(sort.removeprefix("process/"))
-    # At a fixed size, only numbers may remain quantified.
-    return None if setting.any_number else setting.enumerations.get(sort)
+    return logic.map_bottom_up(term, expand, {})

@@ -15,13 +15,12 @@ from dataclasses import dataclass
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.concrete_states import process_number
-from oneleader.modelcheck.proof.encode.logic import constant, number
+from oneleader.modelcheck.proof.encode.logic import number
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.setting import Setting, finite_values
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 
 BEFORE, LATER = "@b", "@a"
-RELATIONS = ("sent/", "led")
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,36 +63,21 @@ class Grounder:
 
     def list_finite_values(self, sort: str) -> tuple[logic.Term, ...] | None:
         """Return all values of a sort, or None for a numeric sort."""
-        if sort == logic.BOOL:
-            return logic.truth(False), logic.truth(True)
-        if sort.startswith("process/"):
-            return self.setting.processes[sort.removeprefix("process/")]
-        return None if sort in logic.NUMERIC else tuple(constant(value, sort) for value in self.values[sort])
+        return finite_values(self.setting, sort)
 
     def ground(self, term: logic.Term, values: Mapping[logic.Term, logic.Term] | None = None) -> logic.Term:
         """Substitute `values`, and replace the state symbols with ground constants. Quantifiers are left in place."""
-        return self._ground_term(logic.substitute(term, values) if values else term)
+        return logic.map_bottom_up(logic.substitute(term, values) if values else term, self._ground_term, self._cache)
 
-    def _ground_term(self, part: logic.Term) -> logic.Term:
-        result = self._cache.get(part)
-        if result is None:
-            arguments = tuple(map(self._ground_term, part.arguments))
-            if part.operator == "apply":
-                result = self._ground_application(part, arguments)
-            else:
-                result = logic.rebuild(part, arguments)
-            self._cache[part] = result
-        return result
-
-    def _ground_application(self, part: logic.Term, arguments: tuple[logic.Term, ...]) -> logic.Term:
+    def _ground_term(self, part: logic.Term, arguments: tuple[logic.Term, ...]) -> logic.Term:
+        if part.operator != "apply":
+            return logic.rebuild(part, arguments)
         name = part.name
         moment = LATER if name.startswith(POST_STATE_PREFIX) else BEFORE
         symbol = name.removeprefix(POST_STATE_PREFIX)
         if symbol in self.setting.symbols:
-            count = {"sent/": 2, "led": 1}.get(next((r for r in RELATIONS if symbol.startswith(r)), ""), len(arguments))
-            if symbol in ("led",) or symbol.startswith("sent/"):
-                return self._ground(symbol, moment, part.sort, (), arguments[:count], arguments[count:])
-            return self._ground(symbol, moment, part.sort, (), arguments, ())
+            count = 1 if symbol == "led" else 2 if symbol.startswith("sent/") else len(arguments)
+            return self._ground(symbol, moment, part.sort, (), arguments[:count], arguments[count:])
         if symbol.startswith("chosen/"):
             return self._ground(symbol, BEFORE, part.sort, (), arguments, ())
         if symbol.startswith("quorum/"):
@@ -143,24 +127,17 @@ class Grounder:
 
         A quantifier over numbers that no relation guards remains. So does a residual one for the tuples in `others`.
         """
-        cache: dict[logic.Term, logic.Term] = {}
 
-        def expand(part: logic.Term) -> logic.Term:
-            result = cache.get(part)
-            if result is None:
-                arguments = tuple(map(expand, part.arguments))
-                if part.operator == "forall":
-                    result = self._expand_forall(arguments[:-1], arguments[-1], entries, others)
-                elif part.operator == "exists":
-                    result = logic.negation(
-                        self._expand_forall(arguments[:-1], logic.negation(arguments[-1]), entries, others)
-                    )
-                else:
-                    result = logic.rebuild(part, arguments)
-                cache[part] = result
-            return result
+        def expand(part: logic.Term, arguments: tuple[logic.Term, ...]) -> logic.Term:
+            if part.operator == "forall":
+                return self._expand_forall(arguments[:-1], arguments[-1], entries, others)
+            if part.operator == "exists":
+                return logic.negation(
+                    self._expand_forall(arguments[:-1], logic.negation(arguments[-1]), entries, others)
+                )
+            return logic.rebuild(part, arguments)
 
-        return expand(term)
+        return logic.map_bottom_up(term, expand, {})
 
     def _expand_forall(
         self, variables: tuple[logic.Term, ...], body: logic.Term, entries: Entries, others: Others
@@ -199,18 +176,10 @@ def _instantiate_entry(
     variables: tuple[logic.Term, ...], body: logic.Term, guard: logic.Term, entry: Entry
 ) -> tuple[tuple[logic.Term, ...], logic.Term]:
     """Instantiate `body` for one entry of its guard relation. Return the remaining variables and the instance."""
-    chosen: dict[logic.Term, logic.Term] = {}
-    same: list[tuple[logic.Term, logic.Term]] = []
-    for argument, column in zip(guard.arguments, entry.columns, strict=True):
-        if argument in variables and argument not in chosen:
-            chosen[argument] = column
-        else:
-            same.append((argument, column))
-    equalities = (logic.equal(logic.substitute(argument, chosen), column) for argument, column in same)
+    chosen, same = logic.match_arguments(variables, guard, entry.columns)
     instance = logic.substitute(body, {guard: logic.TRUE, **chosen})
-    return tuple(variable for variable in variables if variable not in chosen), logic.implication(
-        logic.conjunction((entry.present, *equalities)), instance
-    )
+    remaining = tuple(variable for variable in variables if variable not in chosen)
+    return remaining, logic.implication(logic.conjunction((entry.present, same)), instance)
 
 
 def _conjuncts(body: logic.Term) -> tuple[logic.Term, ...]:
@@ -262,7 +231,6 @@ class GroundTermWriter:
         """The constants and functions that were used, each with its argument sorts followed by its result sort."""
         self._cache: dict[logic.Term, str] = {}
         self._use_counts: dict[logic.Term, int] = {}
-        self._has_variables_cache: dict[logic.Term, bool] = {}
 
     def count(self, roots: Iterable[logic.Term]) -> None:
         """Count the uses of each subterm of `roots`, to decide which ones get a definition."""
@@ -292,7 +260,7 @@ class GroundTermWriter:
         result = self._cache.get(term)
         if result is None:
             result = self._format_term(term)
-            if len(result) > 40 and self._use_counts.get(term, 1) > 1 and not self._has_variables(term):
+            if len(result) > 40 and self._use_counts.get(term, 1) > 1 and not logic.collect_variables(term):
                 name = f"{self.prefix}{len(self.definitions)}{BEFORE}"
                 self.definitions.append(f"(define-fun {name} () {self.sort(term.sort)} {result})")
                 result = name
@@ -320,13 +288,6 @@ class GroundTermWriter:
                 return f"({term.operator} ({binders}) {self.text(body)})"
             case operator:
                 return f"({operator} {' '.join(map(self.text, term.arguments))})"
-
-    def _has_variables(self, term: logic.Term) -> bool:
-        result = self._has_variables_cache.get(term)
-        if result is None:
-            result = term.operator == "variable" or any(map(self._has_variables, term.arguments))
-            self._has_variables_cache[term] = result
-        return result
 
     def format_declaration(self, name: str, sorts: tuple[str, ...]) -> str:
         *arguments, result = map(self.sort, sorts)

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.encode.values import (
     from_constant,
     make_founders_set,
 )
-from oneleader.spec.founders import kind_of
+from oneleader.spec.types import kind_of
 
 
 def initial_view(setting: Setting, given: str = "") -> tuple[View, logic.Term]:
@@ -38,7 +38,7 @@ def initial_view(setting: Setting, given: str = "") -> tuple[View, logic.Term]:
                     blanks[part.name] = lambda a, s=part.name, r=part.result: logic.apply(given + s, r, *a)  # type: ignore[misc]
                 continue
             if declared.founders:
-                value: Symbolic = make_founders_set(kind_of(declared))
+                value: Symbolic = make_founders_set(kind_of(declared.type))
             else:
                 value = from_constant(declared.initial, declared.type)
             value = convert_for_storage(setting, value, declared.type)

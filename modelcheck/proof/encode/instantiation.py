@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     collect_variables,
     conjunction,
     disjunction,
+    has_quantifier,
     negation,
     substitute,
     subterms,
@@ -51,7 +52,7 @@ def _instantiate(
             (skolem_count for _, skolem_count in converted), default=used
         )
 
-    if not _has_quantifier(part):
+    if not has_quantifier(part):
         return (part if asserted else negation(part)), used
     match part.operator:
         case "not":
@@ -94,17 +95,6 @@ def _select_relevant_numbers(variable: Term, body: Term, numbers: tuple[Term, ..
         return numbers
     links = {part.arguments[:2] for part in subterms(body) if part.operator == "apply" and variable in part.arguments}
     return tuple(number for number in numbers if not number.name.startswith("end/") or number.arguments in links)
-
-
-_has_quantifier_cache: dict[Term, bool] = {}
-
-
-def _has_quantifier(term: Term) -> bool:
-    result = _has_quantifier_cache.get(term)
-    if result is None:
-        inside = any(_has_quantifier(part) for part in term.arguments)
-        result = _has_quantifier_cache[term] = inside or term.operator in ("forall", "exists")
-    return result
 
 
 def collect_ground_numbers(terms: Iterable[Term]) -> dict[str, tuple[Term, ...]]:

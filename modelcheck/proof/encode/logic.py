@@ -6,8 +6,8 @@ subterms. The constructors (`conjunction`, `equal`, ...) fold constants.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from itertools import product
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Final
 
 from msgspec import Struct
@@ -22,6 +22,7 @@ INTEGER: Final = "integer"
 total order, and in that encoding it is never the argument of a symbol or quantified.
 """
 NUMERIC: Final = (NUMBER, POSITION, INTEGER)
+QUANTIFIERS: Final = ("forall", "exists")
 
 
 class Term(Struct, frozen=True, eq=False, gc=False):
@@ -281,18 +282,18 @@ def rebuild(term: Term, arguments: tuple[Term, ...]) -> Term:
 
 def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
     """Replace variables or other subterms. Bound variables have unique names, so capture cannot occur."""
-    cache: dict[Term, Term] = dict(values)
+    results: dict[Term, Term] = dict(values)
     # Most subterms contain none of the variables, and can be skipped.
     replaced_variables = frozenset(values) if all(key.operator == "variable" for key in values) else None
 
     def visit(part: Term) -> Term:
-        result = cache.get(part)
+        result = results.get(part)
         if result is None:
             if not part.arguments or (
                 replaced_variables is not None and replaced_variables.isdisjoint(collect_variables(part))
             ):
                 return part
-            result = cache[part] = rebuild(part, tuple(map(visit, part.arguments)))
+            result = results[part] = rebuild(part, tuple(map(visit, part.arguments)))
         return result
 
     return visit(term)
@@ -326,22 +327,61 @@ def subterms(term: Term, seen: set[Term] | None = None) -> Iterator[Term]:
             waiting.extend(part.arguments)
 
 
-def unfold_definitions(term: Term, definitions: Mapping[str, Callable[[tuple[Term, ...]], Term]]) -> Term:
-    """Replace every application of a symbol in `definitions` with its definition."""
-    cache: dict[Term, Term] = {}
+def map_bottom_up(term: Term, combine: Callable[[Term, tuple[Term, ...]], Term], results: dict[Term, Term]) -> Term:
+    """Replace each subterm with `combine(subterm, new_arguments)`. `results` holds the results of earlier calls."""
 
     def visit(part: Term) -> Term:
-        result = cache.get(part)
+        result = results.get(part)
         if result is None:
-            arguments = tuple(map(visit, part.arguments))
-            meaning = definitions.get(part.name) if part.operator == "apply" else None
-            result = cache[part] = visit(meaning(arguments)) if meaning is not None else rebuild(part, arguments)
+            result = results[part] = combine(part, tuple(map(visit, part.arguments)))
         return result
 
     return visit(term)
 
 
-def list_instances(variables: tuple[Term, ...], choices: Mapping[str, tuple[Term, ...]], body: Term) -> list[Term]:
-    """Instantiate `body` with every combination of values. `choices` lists the values of each sort."""
-    ranges = [choices[bound.sort] for bound in variables]
-    return [substitute(body, dict(zip(variables, chosen, strict=True))) for chosen in product(*ranges)]
+def replace_quantifiers(term: Term, eliminate: Callable[[Term], Term], results: dict[Term, Term]) -> Term:
+    """Replace each outermost quantifier with `eliminate(quantifier)`. `results` holds the results of earlier calls."""
+
+    def visit(part: Term) -> Term:
+        result = results.get(part)
+        if result is None:
+            is_quantifier = part.operator in QUANTIFIERS
+            result = results[part] = (
+                eliminate(part) if is_quantifier else rebuild(part, tuple(map(visit, part.arguments)))
+            )
+        return result
+
+    return visit(term)
+
+
+@cache
+def has_quantifier(term: Term) -> bool:
+    return term.operator in QUANTIFIERS or any(map(has_quantifier, term.arguments))
+
+
+def join_instances(quantifier: str, instances: Iterable[Term]) -> Term:
+    """Return the conjunction of the instances of a `forall`, or the disjunction of those of an `exists`."""
+    return conjunction(instances) if quantifier == "forall" else disjunction(instances)
+
+
+def match_arguments(variables: Sequence[Term], pattern: Term, values: Sequence[Term]) -> tuple[dict[Term, Term], Term]:
+    """Match the arguments of `pattern` to `values`. Return the bindings of variables, and the remaining condition."""
+    bindings: dict[Term, Term] = {}
+    pairs = []
+    for argument, value in zip(pattern.arguments, values, strict=True):
+        if argument in variables and argument not in bindings:
+            bindings[argument] = value
+        else:
+            pairs.append((argument, value))
+    return bindings, conjunction(equal(substitute(argument, bindings), value) for argument, value in pairs)
+
+
+def unfold_definitions(term: Term, definitions: Mapping[str, Callable[[tuple[Term, ...]], Term]]) -> Term:
+    """Replace every application of a symbol in `definitions` with its definition."""
+    unfolded: dict[Term, Term] = {}
+
+    def unfold(part: Term, arguments: tuple[Term, ...]) -> Term:
+        meaning = definitions.get(part.name) if part.operator == "apply" else None
+        return rebuild(part, arguments) if meaning is None else map_bottom_up(meaning(arguments), unfold, unfolded)
+
+    return map_bottom_up(term, unfold, unfolded)

@@ -13,7 +13,7 @@ from itertools import product
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.fixed_size import find_guards
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values
 
 INSTANTIATION_ROUNDS = 2
 """An instance can mention further messages, which trigger more instances. This limits the number of rounds."""
@@ -31,11 +31,11 @@ def instantiate_quantifiers(
     Unprovable.
     """
     witnesses: dict[tuple[logic.Term, logic.Term], logic.Term] = {}
-    first = [_Instantiator(setting, {}, (), witnesses).of(formula, True) for formula in asserted]
+    first = [_Instantiator(setting, {}, (), witnesses).eliminate(formula, True) for formula in asserted]
     formulas = first
     for _ in range(INSTANTIATION_ROUNDS):
         ground = _Instantiator(setting, _collect_relations(formulas), _collect_numbers(formulas), witnesses)
-        formulas = [ground.of(formula, True) for formula in (*asserted, *supposed)]
+        formulas = [ground.eliminate(formula, True) for formula in (*asserted, *supposed)]
     return tuple(formulas[: len(asserted)]), tuple(formulas[len(asserted) :])
 
 
@@ -67,46 +67,42 @@ class _Instantiator:
     known: Known
     numbers: tuple[logic.Term, ...]
     witnesses: dict[tuple[logic.Term, logic.Term], logic.Term]
-    _quantified: dict[logic.Term, bool] = field(default_factory=dict)
-    _found: dict[tuple[logic.Term, bool], logic.Term] = field(default_factory=dict)
+    _results: dict[tuple[logic.Term, bool], logic.Term] = field(default_factory=dict)
 
-    def has_quantifier(self, part: logic.Term) -> bool:
-        result = self._quantified.get(part)
-        if result is None:
-            inside = part.operator in ("forall", "exists") or any(map(self.has_quantifier, part.arguments))
-            result = self._quantified[part] = inside
-        return result
-
-    def of(self, part: logic.Term, holds: bool) -> logic.Term:
+    def eliminate(self, part: logic.Term, holds: bool) -> logic.Term:
         """Return a quantifier-free consequence of `part`, or of its negation if `holds` is false."""
-        if not self.has_quantifier(part):
+        if not logic.has_quantifier(part):
             return part if holds else logic.negation(part)
-        result = self._found.get((part, holds))
+        result = self._results.get((part, holds))
         if result is None:
-            result = self._found[part, holds] = self._instantiate(part, holds)
+            result = self._results[part, holds] = self._instantiate(part, holds)
         return result
 
     def _instantiate(self, part: logic.Term, holds: bool) -> logic.Term:
         match part.operator:
             case "not":
-                return self.of(part.arguments[0], not holds)
+                return self.eliminate(part.arguments[0], not holds)
             case "and" | "or":
                 join = logic.conjunction if (part.operator == "and") is holds else logic.disjunction
-                return join(self.of(term, holds) for term in part.arguments)
+                return join(self.eliminate(term, holds) for term in part.arguments)
             case "=>":
                 condition, consequence = part.arguments
                 join = logic.disjunction if holds else logic.conjunction
-                return join((self.of(condition, not holds), self.of(consequence, holds)))
+                return join((self.eliminate(condition, not holds), self.eliminate(consequence, holds)))
             case "=" | "ite" if part.arguments[1].sort == logic.BOOL:
                 condition, yes = part.arguments[:2]
                 no = part.arguments[2] if part.operator == "ite" else logic.negation(yes)
-                first = logic.disjunction((self.of(condition, False), self.of(yes, holds)))
-                return logic.conjunction((first, logic.disjunction((self.of(condition, True), self.of(no, holds)))))
+                first = logic.disjunction((self.eliminate(condition, False), self.eliminate(yes, holds)))
+                return logic.conjunction(
+                    (first, logic.disjunction((self.eliminate(condition, True), self.eliminate(no, holds))))
+                )
             case "forall" | "exists":
                 *bound, body = part.arguments
                 if (part.operator == "forall") is holds:
                     return self._instantiate_forall(tuple(bound), body if holds else logic.negation(body))
-                return self.of(logic.substitute(body, {term: self._witness(part, term) for term in bound}), holds)
+                return self.eliminate(
+                    logic.substitute(body, {term: self._witness(part, term) for term in bound}), holds
+                )
             case _:
                 inside = self._expand_process_quantifiers(part)
                 return inside if holds else logic.negation(inside)
@@ -119,10 +115,9 @@ class _Instantiator:
 
     def _expand_process_quantifiers(self, part: logic.Term) -> logic.Term:
         """Expand the quantifiers over processes inside a count or a comparison."""
-        if not self.has_quantifier(part):
-            return part
-        if part.operator not in ("forall", "exists"):
-            return logic.rebuild(part, tuple(map(self._expand_process_quantifiers, part.arguments)))
+        return logic.replace_quantifiers(part, self._expand_over_processes, {})
+
+    def _expand_over_processes(self, part: logic.Term) -> logic.Term:
         *bound, body = part.arguments
         ranges = [self.setting.processes.get(term.sort.removeprefix("process/")) for term in bound]
         if any(values is None for values in ranges):
@@ -132,13 +127,13 @@ class _Instantiator:
             self._expand_process_quantifiers(logic.substitute(body, dict(zip(bound, values, strict=True))))
             for values in chosen
         )
-        return logic.conjunction(parts) if part.operator == "forall" else logic.disjunction(parts)
+        return logic.join_instances(part.operator, parts)
 
     def _instantiate_forall(self, bound: tuple[logic.Term, ...], body: logic.Term) -> logic.Term:
         inside = set(logic.subterms(body))
         bound = tuple(term for term in bound if term in inside)
         if not bound:
-            return self.of(body, True)
+            return self.eliminate(body, True)
         if body.operator == "and":
             return logic.conjunction(self._instantiate_forall(bound, part) for part in body.arguments)
         guards = [term for term in find_guards(body) if _is_relation(term.name) and set(bound) & set(term.arguments)]
@@ -148,9 +143,7 @@ class _Instantiator:
                 self._instantiate_match(bound, body, guard, term) for term in self.known.get(guard.name, ())
             )
         first, *others = bound
-        values = (logic.FALSE, logic.TRUE) if first.sort == logic.BOOL else self.setting.enumerations.get(first.sort)
-        values = values or self.setting.processes.get(first.sort.removeprefix("process/"))
-        values = values or tuple(term for term in self.numbers if term.sort == first.sort)
+        values = finite_values(self.setting, first.sort) or [term for term in self.numbers if term.sort == first.sort]
         return logic.conjunction(
             self._instantiate_forall(tuple(others), logic.substitute(body, {first: value})) for value in values
         )
@@ -159,14 +152,7 @@ class _Instantiator:
         self, bound: tuple[logic.Term, ...], body: logic.Term, guard: logic.Term, known: logic.Term
     ) -> logic.Term:
         """Instantiate a universal formula for one known application of its guard relation."""
-        chosen: dict[logic.Term, logic.Term] = {}
-        pairs: list[tuple[logic.Term, logic.Term]] = []
-        for argument, value in zip(guard.arguments, known.arguments, strict=True):
-            if argument in bound and argument not in chosen:
-                chosen[argument] = value
-            else:
-                pairs.append((argument, value))
-        same = logic.conjunction(logic.equal(logic.substitute(argument, chosen), value) for argument, value in pairs)
+        chosen, same = logic.match_arguments(bound, guard, known.arguments)
         remaining = tuple(term for term in bound if term not in chosen)
         return (
             logic.TRUE

@@ -50,10 +50,10 @@ from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.proof.encode.values import founders_name
 from oneleader.modelcheck.proof.solvers import BEGIN
 from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS
-from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, Constant
-from oneleader.spec.types import SetType
+from oneleader.spec.types import SetType, kind_of
 
 IMPLIED_PREFIX = "implied-"
 """The name prefix of the obligations that the invariant implies a property."""
@@ -219,7 +219,7 @@ def _mentions_post_state(formula: logic.Term) -> bool:
 
 
 def _declare_founders(setting: Setting) -> tuple[tuple[str, tuple[str, ...], str], ...]:
-    kinds = dict.fromkeys(kind_of(variable) for variable in find_founder_variables(setting.protocol))
+    kinds = dict.fromkeys(kind_of(variable.type) for variable in find_founder_variables(setting.protocol))
     return tuple((founders_name(kind), (process_sort(kind),), logic.BOOL) for kind in kinds)
 
 

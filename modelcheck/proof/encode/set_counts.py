@@ -7,7 +7,7 @@ extra weight.
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, assert_never
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec import protocol as ir
@@ -45,12 +45,8 @@ class CountTranslator:
             case ir.Subset(left, right) if not self._is_parameter(left) or not self._is_parameter(right):
                 both = ir.SetOperation(ir.SetOperator.INTERSECTION, left, right, left.type)  # type: ignore[arg-type]
                 return f"(= {self._translate_size(both, count)} {self._translate_size(left, count)})"
-            case ir.Arithmetic(ir.Operator.MINIMUM | ir.Operator.MAXIMUM as operator, left, right):
-                left_text, right_text = self._translate(left, count), self._translate(right, count)
-                first, second = (left_text, right_text) if operator is ir.Operator.MINIMUM else (right_text, left_text)
-                return f"(ite (<= {left_text} {right_text}) {first} {second})"
             case ir.Arithmetic(operator, left, right):
-                return f"({operator.value} {self._translate(left, count)} {self._translate(right, count)})"
+                return _format_arithmetic(operator, self._translate(left, count), self._translate(right, count))
             case ir.Compare(ir.Comparison.DIFFERENT, left, right) if is_number(left.type):
                 return f"(not (= {self._translate(left, count)} {self._translate(right, count)}))"
             case ir.Compare(comparison, left, right) if is_number(left.type):
@@ -113,6 +109,18 @@ class CountTranslator:
         return UnprovableError(
             f"a quorum that does not depend only on member counts: `{show(part)}`", self.definition.span
         )
+
+
+def _format_arithmetic(operator: ir.Operator, left: str, right: str) -> str:
+    match operator:
+        case ir.Operator.PLUS | ir.Operator.MINUS | ir.Operator.TIMES:
+            return f"({operator.value} {left} {right})"
+        case ir.Operator.MINIMUM:
+            return f"(ite (<= {left} {right}) {left} {right})"
+        case ir.Operator.MAXIMUM:
+            return f"(ite (<= {left} {right}) {right} {left})"
+        case _:
+            assert_never(operator)
 
 
 # Inlining ------------------------------------------------------------------------------------------------------------

@@ -436,3 +436,13 @@ def base_view(setting: Setting) -> View:
         return logic.apply(symbol, symbols[symbol].result, *arguments)
 
     return view
+
+
+def finite_values(setting: Setting, sort: str) -> tuple[logic.Term, ...] | None:
+    """Return all values of a sort, or None if they are unknown or too many."""
+    if sort == logic.BOOL:
+        return logic.FALSE, logic.TRUE
+    if sort.startswith("process/"):
+        return setting.processes.get(sort.removeprefix("process/"))
+    # At a fixed size, only numbers may remain quantified.
+    return None if setting.any_number else setting.enumerations.get(sort)

@@ -8,14 +8,13 @@ arguments. Bound variables start with `?`, followed by their name in the spec if
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
 from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
-from oneleader.modelcheck.semantics.evaluate import kind_of
-from oneleader.spec.types import OptionType, ProcessType, SetType
+from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of
 
 LINE_WIDTH = 110
 MAX_UNSHARED_CHARS = 100_000
@@ -81,12 +80,10 @@ class Printer:
 
         return share_subexpressions(convert(term))
 
-    def _convert(self, part: Term, convert: object, name_of: object) -> Text:
-        assert callable(convert)
-        assert callable(name_of)
+    def _convert(self, part: Term, convert: Callable[[Term], Text], name_of: Callable[[Term], str]) -> Text:
         match part.operator:
             case "variable":
-                return str(name_of(part))
+                return name_of(part)
             case "number":
                 return self._convert_literal(part)
             case "true" | "false":
@@ -107,7 +104,7 @@ class Printer:
                 text = convert(part.arguments[0])
                 for _ in range(part.arguments[1].value):
                     text = [f"{part.sort}/successor", text]
-                return text  # type: ignore[no-any-return]
+                return text
             case "+" | "-" | "*" if self.abstract:
                 raise UnprovableError(f"`{part.operator}` other than adding a constant, for any number of processes")
             case operator:

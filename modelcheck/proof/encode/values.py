@@ -317,17 +317,6 @@ def _encode_at_least(setting: Setting, low: int, value: logic.Term) -> logic.Ter
     return logic.at_most(logic.number(low, value.sort), value)
 
 
-def has_range(of: Type) -> bool:
-    """Return whether a value of type `of` contains numbers."""
-    match of:
-        case OptionType(inner) | MapType(_, inner):
-            return has_range(inner)
-        case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType():
-            return isinstance(of, NatType | IntType | NumberType)
-        case _:
-            assert_never(of)
-
-
 def at_most_one(setting: Setting, value: Members) -> logic.Term:
     """Return the formula that a set has at most one member."""
     every = setting.each if setting.carries_optional_processes else setting.every

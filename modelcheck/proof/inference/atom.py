@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import field
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
 
 from oneleader.modelcheck.semantics.evaluate import Scope, build_property_scope
 from oneleader.modelcheck.semantics.model import Model, Name, State
@@ -170,10 +170,7 @@ def between(first: ir.Expression, middle: ir.Expression, last: ir.Expression) ->
 
 def conjoin_expressions(parts: list[ir.Expression]) -> ir.Expression:
     """Build the conjunction of `parts`, which is `true` if there are none."""
-    result: ir.Expression | None = None
-    for part in parts:
-        result = part if result is None else ir.Logical(ir.Connective.AND, result, part)
-    return ir.Constant(True, types.BOOL) if result is None else result
+    return reduce(partial(ir.Logical, ir.Connective.AND), parts) if parts else ir.Constant(True, types.BOOL)
 
 
 def disjoin_expressions(parts: Sequence[ir.Expression]) -> ir.Expression:
@@ -183,8 +180,3 @@ def disjoin_expressions(parts: Sequence[ir.Expression]) -> ir.Expression:
 def is_narrow(of: types.Type) -> bool:
     """Return whether a type has so few values that it is a rank or round. These are never compared with terms."""
     return isinstance(of, types.IntType) and of.high - of.low <= MAX_NARROW_RANGE
-
-
-def get_process_kind(local: ir.Local) -> str:
-    assert isinstance(local.type, types.ProcessType)
-    return local.type.kind

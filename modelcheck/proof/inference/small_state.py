@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.encode.logic import POSITION, Term
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL
 from oneleader.modelcheck.proof.encode.setting import View
 from oneleader.modelcheck.proof.encode.values import Symbolic, as_members, from_columns
-from oneleader.modelcheck.proof.inference.atom import equality, get_process_kind
+from oneleader.modelcheck.proof.inference.atom import equality
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     Fact,
@@ -29,7 +29,7 @@ from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.traversal import find_nodes, substitute_self, walk_nodes
-from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType
+from oneleader.spec.types import NAT, BoolType, EnumType, IntType, NatType, NumberType, OptionType, ProcessType, kind_of
 
 Bindings = Mapping[int, Symbolic]
 """The values of variables, by identity."""
@@ -181,7 +181,7 @@ class State:
         return tuple(item for item in free if all(item != local.identity for local in bound))
 
     def _everyone(self, process: ir.Local) -> tuple[Term, ...]:
-        return self.world.setting.processes[get_process_kind(process)]
+        return self.world.setting.processes[kind_of(process.type)]
 
     def _scope(self, known: Bindings) -> Scope:
         return Scope(self.world.setting, self.view, None, known)
@@ -198,12 +198,12 @@ class State:
     def _iter_instances(self, fact: Fact) -> Iterator[_Instance]:
         setting, slots = self.world.setting, self.world.slots
         count = 1 if fact.form in (Form.PROCESS, Form.LED) else 2
-        for processes in product(*(setting.processes[get_process_kind(local)] for local in fact.bound[:count])):
+        for processes in product(*(setting.processes[kind_of(local.type)] for local in fact.bound[:count])):
             match fact.form:
                 case Form.PROCESS:
                     yield _Instance(processes, TRUE_LITERAL)
                 case Form.MEMBER:
-                    symbol = f"{get_process_kind(fact.bound[1])}.{fact.of}"
+                    symbol = f"{kind_of(fact.bound[1].type)}.{fact.of}"
                     is_member = TRUE_LITERAL if fact.is_map else self.world.literal(self.view(symbol, processes[::-1]))
                     yield _Instance(processes, is_member)
                 case Form.MESSAGE | Form.LED:

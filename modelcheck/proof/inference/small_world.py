@@ -20,7 +20,6 @@ from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.claims import list_well_formedness_claims, make_history_claim
 from oneleader.modelcheck.proof.encode.clocks import clock_symbols
-from oneleader.modelcheck.proof.encode.expressions import finite_values
 from oneleader.modelcheck.proof.encode.handler_paths import SendEffect
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.propositional import define_exact_quorums
@@ -29,6 +28,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     UnprovableError,
     View,
     base_view,
+    finite_values,
     process_sort,
     quorum_sort,
 )
@@ -231,18 +231,15 @@ class SmallWorld:
 
     def _expand_quantifiers(self, part: logic.Term) -> logic.Term:
         """Expand the remaining quantifiers, which range over quorums, message payloads or tokens."""
-        result = self._plain.get(part)
-        if result is None:
-            if part.operator == "exists" and part.arguments[0].sort.startswith(quorum_sort("")):
-                result = logic.disjunction(map(self._expand_quantifiers, self._iter_quorum_instances(*part.arguments)))
-            elif part.operator in ("forall", "exists"):
-                *bound, body = part.arguments
-                join = logic.conjunction if part.operator == "forall" else logic.disjunction
-                result = join(map(self._expand_quantifiers, self._iter_slot_instances(frozenset(bound), body)))
-            else:
-                result = logic.rebuild(part, tuple(map(self._expand_quantifiers, part.arguments)))
-            self._plain[part] = result
-        return result
+        return logic.replace_quantifiers(part, self._expand_quantifier, self._plain)
+
+    def _expand_quantifier(self, quantifier: logic.Term) -> logic.Term:
+        *bound, body = quantifier.arguments
+        if quantifier.operator == "exists" and bound[0].sort.startswith(quorum_sort("")):
+            instances = self._iter_quorum_instances(*quantifier.arguments)
+        else:
+            instances = self._iter_slot_instances(frozenset(bound), body)
+        return logic.join_instances(quantifier.operator, map(self._expand_quantifiers, instances))
 
     def _iter_quorum_instances(self, quorum: logic.Term, body: logic.Term) -> Iterator[logic.Term]:
         name, system = next(item for item in self.setting.quorum_systems.items() if item[1].sort == quorum.sort)

@@ -28,11 +28,11 @@ from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_m
 from oneleader.modelcheck.proof.solvers import UNSAT, Z3Pool, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.founders import find_founder_variables, kind_of
+from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.protocol import Property, Read, Self
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-from oneleader.spec.types import BoolType, EnumType, NatType
+from oneleader.spec.types import BoolType, EnumType, NatType, kind_of
 
 QUERY_SECONDS = 5.0
 SAMPLED_STATES = 60
@@ -64,7 +64,7 @@ def select_inductive(setting: Setting, invariant: Invariant, candidates: Sequenc
 
     Unlike a safety proof, this assumes that there is at least one founder, as every check and configuration requires.
     """
-    kinds = dict.fromkeys(map(kind_of, find_founder_variables(setting.protocol)))
+    kinds = dict.fromkeys(kind_of(variable.type) for variable in find_founder_variables(setting.protocol))
     founded = conjunction(disjunction(map(make_founders_set(kind).has, setting.processes[kind])) for kind in kinds)
     with open_z3_pool() as pool:
         return _run_houdini(pool, setting, invariant, list(candidates), (Goal("has-founder", "", founded),))

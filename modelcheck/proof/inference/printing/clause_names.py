@@ -6,14 +6,14 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import assert_never
 
-from oneleader.modelcheck.proof.inference.atom import get_process_kind
 from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
+from oneleader.modelcheck.render.layout import join_words
 from oneleader.spec.protocol import Apply, Expression, IsArmed, LeaderQuantification, Local, Read
 from oneleader.spec.traversal import find_nodes, walk_nodes
-from oneleader.spec.types import ProcessType
+from oneleader.spec.types import ProcessType, kind_of
 
 MAX_NAME_LENGTH = 60
 STOP_WORDS = frozenset(("a", "an", "is", "it", "its", "one", "that", "the"))
@@ -47,8 +47,7 @@ def slugify(text: str) -> str:
 
 
 def _join_words(words: Iterable[str]) -> str:
-    distinct = list(dict.fromkeys(words))
-    return " and ".join(filter(None, (", ".join(distinct[:-1]), *distinct[-1:])))
+    return join_words(dict.fromkeys(words))
 
 
 def _summarize_candidate(clause: Candidate) -> tuple[list[str], list[str], str]:
@@ -71,7 +70,7 @@ def _summarize_candidate(clause: Candidate) -> tuple[list[str], list[str], str]:
         "numbers" for number in clause.shape.numbers if number in clause.used
     ]
     nouns = ["past leader" if name == "led" else f"{name} message" for name in facts]
-    nouns = nouns or [get_process_kind(local) for local in clause.shape.processes if local in clause.used]
+    nouns = nouns or [kind_of(local.type) for local in clause.shape.processes if local in clause.used]
     return names, facts, "each " + _join_words(f"pair of {noun}s" if nouns.count(noun) > 1 else noun for noun in nouns)
 
 
@@ -94,7 +93,7 @@ def _describe_subjects(clause: Clause) -> str:
     if joined is None:
         return pair
     if second.form is not Form.PROCESS:
-        return f"{pair} involving the same {get_process_kind(second.bound[0])}"
+        return f"{pair} involving the same {kind_of(second.bound[0].type)}"
     if first.form is Form.MESSAGE:
         return f"each {_describe_fact(first)} and its {('sender', 'receiver')[joined]}"
     return f"each {_describe_fact(first)}"

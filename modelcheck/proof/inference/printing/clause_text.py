@@ -6,21 +6,14 @@ from dataclasses import replace
 from itertools import zip_longest
 from typing import Any
 
-from oneleader.modelcheck.proof.inference.atom import (
-    Atom,
-    Filling,
-    conjoin_expressions,
-    disjoin_expressions,
-    equality,
-    get_process_kind,
-)
+from oneleader.modelcheck.proof.inference.atom import Atom, Filling, conjoin_expressions, disjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.printing.clause_order import ArrangedClause, arrange_clause, negate_condition
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec import protocol as ir
 from oneleader.spec.names import BUILT_IN, RESERVED
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import list_bound_locals, substitute_locals, walk_nodes
-from oneleader.spec.types import BOOL, NAT, OptionType, ProcessType, SetType, is_number
+from oneleader.spec.types import BOOL, NAT, OptionType, ProcessType, SetType, is_number, kind_of
 
 
 class _NameGenerator:
@@ -74,7 +67,7 @@ class ClauseWriter:
             self.open(atom)
         for variable in clause.used:
             if isinstance(variable.type, ProcessType) and variable not in self.known:
-                bound = self.local(get_process_kind(variable), variable.type)
+                bound = self.local(kind_of(variable.type), variable.type)
                 self.known[variable] = bound
                 self.binders.append(
                     ir.Quantification(ir.Quantifier.FORALL, bound, ir.Everyone(SetType(variable.type)), true)
@@ -123,7 +116,7 @@ class ClauseWriter:
         carried = atom.carried
         if carried is None:
             who, number = atom.variables
-            process, token = self.local(get_process_kind(who), who.type), self.local("t", NAT)
+            process, token = self.local(kind_of(who.type), who.type), self.local("t", NAT)
             self.match(process, who)
             self.match(token, number)
             self.binders.append(ir.LeaderQuantification(ir.Quantifier.FORALL, process, token, true))
@@ -178,6 +171,4 @@ class ClauseWriter:
 
 
 def _suggest_name(local: ir.Local) -> str:
-    return (
-        get_process_kind(local) if isinstance(local.type, ProcessType) else "t" if is_number(local.type) else local.name
-    )
+    return kind_of(local.type) if isinstance(local.type, ProcessType) else "t" if is_number(local.type) else local.name

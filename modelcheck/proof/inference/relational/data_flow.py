@@ -74,14 +74,6 @@ def _iter_effects(
                 assert_never(statement)
 
 
-def iter_conjuncts(condition: ir.Expression) -> Iterator[ir.Expression]:
-    if isinstance(condition, ir.Logical) and condition.connective is ir.Connective.AND:
-        yield from iter_conjuncts(condition.left)
-        yield from iter_conjuncts(condition.right)
-    else:
-        yield condition
-
-
 def iter_atoms(condition: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the operands of a condition's boolean connectives."""
     if isinstance(condition, ir.Logical):

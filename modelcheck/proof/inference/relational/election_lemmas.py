@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import product
 
-from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality, get_process_kind
-from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_effects
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
@@ -20,10 +20,11 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
 from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
+from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_part, substitute_self, walk_nodes
-from oneleader.spec.types import BOOL
+from oneleader.spec.types import BOOL, kind_of
 
 VOTER_IDENTITY = -2700
 """The identity of the variable that ranges over the members of a quorum."""
@@ -109,7 +110,7 @@ def _iter_quorum_tests(protocol: Protocol, owner: ir.Local, voters: ir.Expressio
     """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
     for definition in protocol.definitions:
         is_predicate = definition.body.type == BOOL and [item.type for item in definition.parameters] == [voters.type]
-        if is_predicate and definition.kind in (None, get_process_kind(owner)):
+        if is_predicate and definition.kind in (None, kind_of(owner.type)):
             yield ir.Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
 
 
@@ -136,7 +137,7 @@ def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
             fields: dict[ir.Local, ir.Expression] = dict(
                 zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
             )
-            for asserted in iter_conjuncts(effect.statement.condition):
+            for asserted in conjuncts(effect.statement.condition):
                 if set(list_free_locals(asserted)) <= fields.keys():
                     condition = substitute_self(substitute_locals(asserted, fields), fact.bound[1])
                     role = f"every {fact.of} satisfies its receiver's assertion"

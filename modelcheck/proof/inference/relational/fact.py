@@ -15,10 +15,11 @@ from typing import assert_never
 import numpy as np
 from numpy.typing import NDArray
 
-from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, get_process_kind, is_narrow
-from oneleader.modelcheck.proof.inference.relational.data_flow import iter_conjuncts, list_state_conditions
+from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, is_narrow
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
+from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.order import process_in
 from oneleader.spec.protocol import Protocol
@@ -36,6 +37,7 @@ from oneleader.spec.types import (
     SetType,
     Type,
     Value,
+    kind_of,
 )
 
 WIDE, NARROW = "wide", "narrow"
@@ -85,16 +87,12 @@ class Fact:
 
     @property
     def name(self) -> str:
-        whose = f"{get_process_kind(self.bound[1])}." if self.form is Form.MEMBER else ""
+        whose = f"{kind_of(self.bound[1].type)}." if self.form is Form.MEMBER else ""
         return f"{self.form.value}/{whose}{self.of}"
 
     @property
     def is_map(self) -> bool:
         return self.form is Form.MEMBER and isinstance(self.columns[-1], ir.Entry)
-
-    @property
-    def is_derived(self) -> bool:
-        return bool(self.flags) or self.request is not None
 
     def select_rows(self, tables: Tables) -> Table:
         """Return the facts of this type, given the tables of the types that `list_fact_types` returns."""
@@ -117,7 +115,7 @@ class Fact:
         if (
             quantifier is ir.Quantifier.EXISTS
         ):  # Test the reply first, so that most replies need no search for a request.
-            parts = list(iter_conjuncts(body))
+            parts = list(conjuncts(body))
             early = [part for part in parts if set(self.request.bound).isdisjoint(walk_nodes(part))]
             conditions += early
             body = conjoin_expressions([*ties, *(part for part in parts if part not in early)])
@@ -148,9 +146,9 @@ def _restrict(quantifier: ir.Quantifier, conditions: list[ir.Expression], body: 
     if not conditions:
         return body
     if quantifier is ir.Quantifier.EXISTS:
-        return conjoin_expressions([*conditions, *iter_conjuncts(body)])
+        return conjoin_expressions([*conditions, *conjuncts(body)])
     if isinstance(body, ir.Logical) and body.connective is ir.Connective.IMPLIES:
-        return replace(body, left=conjoin_expressions([*conditions, *iter_conjuncts(body.left)]))
+        return replace(body, left=conjoin_expressions([*conditions, *conjuncts(body.left)]))
     return ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(conditions), body)
 
 
@@ -212,7 +210,7 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
         return tuple(ir.Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
 
     def iter_reads(process: ir.Local) -> Iterator[ir.Read]:
-        variables = protocol.kind(get_process_kind(process)).variables
+        variables = protocol.kind(kind_of(process.type)).variables
         return (ir.Read(process, item.name, item.type) for item in variables if comparison_sort(item.type))
 
     facts = []
@@ -279,7 +277,7 @@ def _iter_rows(protocol: Protocol, fact: Fact, sample: Sample) -> Iterator[Seque
                     value for variable, value in zip(fact.bound, packet, strict=True) if comparison_sort(variable.type)
                 ]
         case Form.MEMBER:
-            kind = get_process_kind(fact.bound[1])
+            kind = kind_of(fact.bound[1].type)
             at = [variable.name for variable in protocol.kind(kind).variables].index(fact.of)
             for number, values in enumerate(sample.values[kind]):
                 for member, *entry in enumerate(values[at]) if fact.is_map else zip(values[at]):

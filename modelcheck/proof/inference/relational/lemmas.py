@@ -11,13 +11,7 @@ from dataclasses import dataclass
 from functools import reduce
 from itertools import permutations, product
 
-from oneleader.modelcheck.proof.inference.atom import (
-    conjoin_expressions,
-    disjoin_expressions,
-    equality,
-    get_process_kind,
-    is_narrow,
-)
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, disjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     WIDE,
@@ -40,7 +34,18 @@ from oneleader.spec.traversal import (
     substitute_self,
     walk_nodes,
 )
-from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, IntType, OptionType, ProcessType, SetType, is_number
+from oneleader.spec.types import (
+    BOOL,
+    NAT,
+    BoolType,
+    EnumType,
+    IntType,
+    OptionType,
+    ProcessType,
+    SetType,
+    is_number,
+    kind_of,
+)
 
 ZERO = ir.Constant(0, NAT)
 UNBOUND_IDENTITY = -2900
@@ -114,7 +119,7 @@ def _differs_from_initial(protocol: Protocol, column: ir.Expression) -> list[ir.
     """Return the premise that a variable differs from its initial value. Message arguments need no premise."""
     if not isinstance(column, ir.Read) or not isinstance(column.process, ir.Local):
         return []
-    first = protocol.kind(get_process_kind(column.process)).variable(column.variable).initial
+    first = protocol.kind(kind_of(column.process.type)).variable(column.variable).initial
     if isinstance(column.type, BoolType):
         return [ir.Not(column) if first else column]
     return [_make_inequality(column, ir.Constant(first, column.type))]
@@ -230,7 +235,7 @@ def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists:
     who = fact.bound[0]
     if fact.form is not Form.PROCESS or other.form is not Form.MESSAGE or other.bound[1].type != who.type:
         return exists
-    sent = walk_nodes((protocol.handlers, protocol.procedures))
+    sent = walk_nodes(protocol.routines)
     if not any(isinstance(node, ir.Broadcast) and node.message == other.of for node in sent):
         return exists
     another = ir.Local(UNBOUND_IDENTITY - 1, "o", who.type)
@@ -267,7 +272,7 @@ def _is_set_predicate(definition: ir.Definition) -> bool:
 def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
     systems = {node.name for node in protocol.definitions if _is_set_predicate(node)}
     counts = []
-    for call in walk_nodes((protocol.handlers, protocol.procedures)):
+    for call in walk_nodes(protocol.routines):
         if not isinstance(call, ir.Apply) or call.definition not in systems:
             continue
         for held in walk_nodes(call.arguments):
@@ -426,7 +431,7 @@ def _make_quorum_condition(count: _QuorumSet, member: ir.Local, condition: ir.Ex
 
 
 def _counts_itself(protocol: Protocol, count: _QuorumSet) -> bool:
-    assigned = find_nodes((protocol.handlers, protocol.procedures), ir.Assign)
+    assigned = find_nodes(protocol.routines, ir.Assign)
     given = (part for node in assigned if node.variable == count.variable for part in walk_nodes(node.value))
     return any(isinstance(part, ir.SetOf) and ir.Self(count.of.of) in part.elements for part in given)
 
@@ -436,7 +441,7 @@ def _iter_answer_conditions(
 ) -> Iterator[list[ir.Expression]]:
     """Yield ways to state that `member` has answered an origin, each as a list of disjuncts."""
     whose = origin.bound[0]
-    if get_process_kind(whose) != count.kind:
+    if kind_of(whose.type) != count.kind:
         return
     if origin.form is Form.PROCESS:
         own: list[ir.Expression] = [ir.Member(member, ir.Read(whose, count.variable, count.of))]

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
-from oneleader.modelcheck.proof.inference.atom import Atom, Sample, get_process_kind
+from oneleader.modelcheck.proof.inference.atom import Atom, Sample
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.protocol import Apply, Local, Protocol
-from oneleader.spec.types import BOOL, ProcessType, Value
+from oneleader.spec.types import BOOL, ProcessType, Value, kind_of
 
 
 def iter_definition_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> Iterator[Atom]:
@@ -20,7 +20,7 @@ def iter_definition_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> I
         if not all(isinstance(item, ProcessType) for item in types):
             continue
         for process, *arguments in product(processes, repeat=1 + len(types)):
-            if get_process_kind(process) == definition.kind and [item.type for item in arguments] == types:
+            if kind_of(process.type) == definition.kind and [item.type for item in arguments] == types:
                 applied = Apply(definition.name, process, tuple(arguments), BOOL)
                 yield Atom(applied, tuple(dict.fromkeys((process, *arguments))), _DefinitionTest(applied).holds)
 

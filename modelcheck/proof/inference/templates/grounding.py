@@ -11,13 +11,13 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.encode.logic import number
 from oneleader.modelcheck.proof.encode.propositional import TRUE_LITERAL
-from oneleader.modelcheck.proof.inference.atom import Atom, Sample, Test, get_process_kind
+from oneleader.modelcheck.proof.inference.atom import Atom, Sample, Test
 from oneleader.modelcheck.proof.inference.generalization import pack_rows
 from oneleader.modelcheck.proof.inference.small_state import State
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate, Shape
 from oneleader.spec.protocol import Local
-from oneleader.spec.types import ProcessType, is_number
+from oneleader.spec.types import ProcessType, is_number, kind_of
 
 MAX_SAMPLE_NUMBERS = 6
 """A number variable ranges over at most this many of the largest numbers in a sampled state."""
@@ -38,7 +38,7 @@ class Grounding:
 
     def __init__(self, shape: Shape, sizes: Mapping[str, int], number_count: int) -> None:
         by_kind = []
-        for kind, variables in groupby(shape.processes, get_process_kind):
+        for kind, variables in groupby(shape.processes, lambda process: kind_of(process.type)):
             count = len(list(variables))
             available = [*range(sizes[kind]), *[-1] * (count - sizes[kind])]
             by_kind.append(list(dict.fromkeys(permutations(available, count))))

@@ -12,15 +12,7 @@ from itertools import permutations, product
 from operator import eq, lt
 from typing import assert_never
 
-from oneleader.modelcheck.proof.inference.atom import (
-    Atom,
-    Sample,
-    between,
-    conjoin_expressions,
-    equality,
-    get_process_kind,
-    is_narrow,
-)
+from oneleader.modelcheck.proof.inference.atom import Atom, Sample, between, conjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.templates.message_atoms import (
     incoming_message_atoms,
     message_atoms,
@@ -33,6 +25,7 @@ from oneleader.spec.environment import find_state_losses
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_self, walk_nodes
+from oneleader.spec.types import kind_of
 
 RING_MODULUS = 1 << 16
 """A modulus larger than any process count, for computing distances around a ring."""
@@ -68,7 +61,7 @@ def _iter_locations(
 ]:
     """Yield the expression, type, free variables and sample reader of each process variable and map entry."""
     for process in processes:
-        kind = get_process_kind(process)
+        kind = kind_of(process.type)
         clocks = hidden_variables(protocol.kind(kind)) if protocol.clocks is not None else ()
         for index, variable in enumerate(protocol.kind(kind).variables):
             if variable.name in clocks:
@@ -149,7 +142,7 @@ def _get_reset_value(protocol: Protocol, place: ir.Expression) -> int | None:
     """Return the value of a numeric variable after a state loss, or None if it is never lost."""
     if not isinstance(place, ir.Read) or not isinstance(place.process, ir.Local):
         return None
-    kind = protocol.kind(get_process_kind(place.process))
+    kind = protocol.kind(kind_of(place.process.type))
     variable = kind.variable(place.variable)
     is_kept = variable.durable or not find_state_losses(protocol.faults, kind.name)
     return None if is_kept or not isinstance(variable.initial, int) else variable.initial
@@ -184,7 +177,7 @@ def _history_atoms(
     if leader is None:
         return
     for process in processes:
-        if get_process_kind(process) != leader.kind:
+        if kind_of(process.type) != leader.kind:
             continue
         for number in numbers[:1]:
             who = ir.Local(-1200, "who", process.type)
@@ -204,7 +197,7 @@ def _history_atoms(
 
 def _order_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
     for first, other in product(processes, repeat=2):
-        if first is not other and first.type == other.type and protocol.kind(get_process_kind(first)).ordered:
+        if first is not other and first.type == other.type and protocol.kind(kind_of(first.type)).ordered:
             yield Atom(ir.Compare(ir.Comparison.LESS, first, other), (first, other), lambda _, v: v[0] < v[1])
 
 
@@ -230,7 +223,7 @@ def passing_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> tuple[
 def _iter_ring_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
     """Yield the atoms stating that, going around the ring from one process, a second comes before a third."""
     for around in permutations(processes, 3):
-        if len({local.type for local in around}) > 1 or not protocol.kind(get_process_kind(around[0])).ordered:
+        if len({local.type for local in around}) > 1 or not protocol.kind(kind_of(around[0].type)).ordered:
             continue
         yield Atom(between(*around), around, _is_between)
 

@@ -13,7 +13,6 @@ from oneleader.modelcheck.proof.inference.atom import (
     Sample,
     conjoin_expressions,
     equality,
-    get_process_kind,
     is_narrow,
 )
 from oneleader.spec import types
@@ -28,6 +27,7 @@ from oneleader.spec.protocol import (
     Send,
 )
 from oneleader.spec.traversal import find_nodes
+from oneleader.spec.types import kind_of
 
 
 def find_self_sent_messages(protocol: Protocol) -> frozenset[str]:
@@ -58,9 +58,7 @@ def message_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
     own = find_self_sent_messages(protocol)
     for message in protocol.messages:
         for sender, receiver in product(processes, (*processes, None)):
-            if get_process_kind(sender) != message.sender or (
-                receiver and get_process_kind(receiver) != message.receiver
-            ):
+            if kind_of(sender.type) != message.sender or (receiver and kind_of(receiver.type) != message.receiver):
                 continue
             if receiver is None and not any(isinstance(of, types.ProcessType) for _, of in message.parameters):
                 continue  # The receiver is a wildcard only if the message names a process.
@@ -75,7 +73,7 @@ def message_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
             if not _carries_number(first) or not _carries_number(second):
                 continue
             for sender, receiver in product(processes, repeat=2):
-                ends = (get_process_kind(sender), get_process_kind(receiver))
+                ends = (kind_of(sender.type), kind_of(receiver.type))
                 if ends == (first.sender, first.receiver) and sender is not receiver:
                     yield _make_order_atom(first, second, sender, receiver, *numbers[:2])
 
@@ -86,7 +84,7 @@ def self_message_atoms(protocol: Protocol, processes: tuple[Local, ...], number:
         _make_in_flight_atom(message, process, process, pattern)
         for message in protocol.messages
         for process in processes
-        if message.sender == message.receiver == get_process_kind(process)
+        if message.sender == message.receiver == kind_of(process.type)
         for pattern in _list_patterns(message, (), (number,))
     )
 
@@ -96,7 +94,7 @@ def duplicate_message_atoms(protocol: Protocol, processes: tuple[Local, ...]) ->
     own = find_self_sent_messages(protocol)
     for message in protocol.messages:
         for sender, receiver in product(processes, repeat=2):
-            ends = (get_process_kind(sender), get_process_kind(receiver))
+            ends = (kind_of(sender.type), kind_of(receiver.type))
             if ends == (message.sender, message.receiver) and (sender is not receiver or message.name in own):
                 yield _make_duplicate_atom(message, sender, receiver)
                 for at, (_, of) in enumerate(message.parameters):
@@ -166,7 +164,7 @@ def incoming_message_atoms(
 ) -> Iterator[Atom]:
     """Yield the atoms stating that a message from any sender is in flight to a process, for each number."""
     for message, receiver in product(protocol.messages, receivers):
-        if get_process_kind(receiver) != message.receiver:
+        if kind_of(receiver.type) != message.receiver:
             continue
         for number in [(local,) for local in numbers] if _carries_number(message) else [()]:
             for pattern in _list_patterns(message, (), number):
@@ -177,9 +175,9 @@ def open_ended_message_atoms(protocol: Protocol, processes: tuple[Local, ...]) -
     """Yield the atoms stating that a message is in flight from a process to any receiver, or to it from any sender."""
     for message, process in product(protocol.messages, processes):
         for pattern in _list_patterns(message, processes, ()):
-            if get_process_kind(process) == message.sender:
+            if kind_of(process.type) == message.sender:
                 yield _make_in_flight_atom(message, process, None, pattern)
-            if get_process_kind(process) == message.receiver:
+            if kind_of(process.type) == message.receiver:
                 yield _make_in_flight_atom(message, None, process, pattern)
 
 
@@ -261,7 +259,7 @@ def message_order_atoms(protocol: Protocol, processes: tuple[Local, ...], number
     """
     for first, second in product(protocol.messages, repeat=2):
         for sender, receiver in product(processes, repeat=2):
-            ends = (get_process_kind(sender), get_process_kind(receiver))
+            ends = (kind_of(sender.type), kind_of(receiver.type))
             if sender is receiver or not ends == (first.sender, first.receiver) == (second.sender, second.receiver):
                 continue
             first_number, second_number = (number if _carries_number(message) else None for message in (first, second))

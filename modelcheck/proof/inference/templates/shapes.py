@@ -93,7 +93,7 @@ def build_shapes(protocol: Protocol, singletons: frozenset[str], effort: int) ->
     several = len(protocol.kinds) - len(singletons)
     single, two_each = list_processes(1), list_processes(2)
     pair, triple = list_processes(2 if several < 3 else 1), list_processes(3 if several < 2 else 2)
-    is_ring = contains_node((protocol.handlers, protocol.procedures), Neighbour)
+    is_ring = contains_node(protocol.routines, Neighbour)
     has_numbers = protocol.leader is not None or contains_node((protocol.kinds, protocol.messages), NatType | IntType)
     first, second = Local(-1, "t", NAT), Local(-2, "u", NAT)
     one, two = ((first,), (first, second)) if has_numbers else ((), ())
