@@ -60,8 +60,7 @@ class Limits:
 class Progress:
     """The progress of a running search.
 
-    `bytes` is the size of its state table. If the search is about a single property, as a liveness check is, `about`
-    describes it, and `frontier` and `depth` do not apply.
+    `bytes` is the size of its state table. If the search is about a single property, `about` describes it.
     """
 
     states: int

@@ -16,7 +16,7 @@ import ctypes
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from ctypes import POINTER, byref, c_uint32, c_uint64, c_void_p
+from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import replace
 from functools import cached_property
 
@@ -47,6 +47,7 @@ from oneleader.modelcheck.liveness.reference_recovers import (
 from oneleader.modelcheck.liveness.results import BoundedResponseResult, Reason
 from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.violations import describe_late_run
+from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.trace_reconstruction import EngineMismatchError
 from oneleader.modelcheck.semantics.model import Model, Name, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import list_successors
@@ -139,7 +140,8 @@ def _check_natively(
         reached.add_reachable_states()
         stable.seed(reached, groups, Phase.LEFT)
         start_states = len(stable)
-        handle = c_void_p(_declare_functions(compiled).late_new(stable.handle))
+        declare_functions(compiled.core, "bounded_response.c")
+        handle = c_void_p(compiled.core.late_new(stable.handle))
         if handle.value is None:
             raise MemoryError
         cleanup.callback(compiled.core.late_free, handle)
@@ -162,21 +164,6 @@ def _check_natively(
             return result
         builder = TraceBuilder(task.model, compiled, reached, stable, Phase.LEFT, groups)
         return replace(result, trace=_build_trace(builder, _TimedEdges(compiled, stable, handle, counts.worst), result))
-
-
-def _declare_functions(compiled: CompiledModel) -> ctypes.CDLL:
-    library = compiled.core
-    library.late_new.argtypes, library.late_new.restype = [c_void_p], c_void_p
-    library.late_free.argtypes, library.late_free.restype = [c_void_p], None
-    library.late_find.argtypes = [c_void_p, ctypes.c_int, c_uint64, POINTER(_Lateness)]
-    library.late_steps.argtypes, library.late_steps.restype = [c_void_p], c_uint64
-    library.late_first.argtypes = [c_void_p]
-    library.late_first.restype = POINTER(c_uint64)
-    for name in ("to", "ticks", "part"):
-        function = getattr(library, f"late_{name}")
-        function.argtypes = [c_void_p]
-        function.restype = POINTER(c_uint32)
-    return library
 
 
 # Reconstructing the longest run --------------------------------------------------------------------------------------

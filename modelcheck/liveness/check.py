@@ -8,13 +8,12 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status, Watch
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.checkpoint.serialization import digest
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.early_proofs import try_proofs, try_proofs_in_background
 from oneleader.modelcheck.liveness.model_preparation import select_leads_to_reductions
-from oneleader.modelcheck.liveness.packed_graph import report_graph_progress
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, check_recovers, try_proof
 from oneleader.modelcheck.liveness.results import (
     BoundedResponseResult,
@@ -44,8 +43,7 @@ def check_liveness(
     reductions: frozenset[str],
     *,
     native: bool,
-    keeping: CheckpointSettings | None = None,
-    watch: Watch | None = None,
+    checkpoints: CheckpointSettings | None = None,
     before: Callable[[], None] | None = None,
     prover: RecoveryProver | None = None,
     is_large: bool = False,
@@ -60,8 +58,7 @@ def check_liveness(
         limits: The limits for each property.
         reductions: The reductions to use where they are sound.
         native: Whether to try the compiled engine before the reference semantics.
-        keeping: The directory from which undecided properties resume.
-        watch: A progress callback.
+        checkpoints: The directory from which undecided properties resume.
         before: Called before the first property. Interrupting it interrupts that property.
         prover: Tried before the search if the model `is_large`, and otherwise only if the search leaves a question
             open.
@@ -75,20 +72,19 @@ def check_liveness(
     def prove_early(prover: RecoveryProver) -> None:
         recovers = [claim for claim in claims if _is_plain_recovers(claim)]
         leads_to = next((claim for claim in claims if claim.kind is PropertyKind.LEADS_TO), None)
-        may_overlap = has_short_searches and native and keeping is None and _can_use_second_process(limits)
+        may_overlap = has_short_searches and native and checkpoints is None and _can_use_second_process(limits)
         if recovers and leads_to is not None and may_overlap:
-            known.update(try_proofs_in_background(model, recovers, prover, partial(check_early, leads_to)))
+            known.update(try_proofs_in_background(model, recovers, prover, partial(check_early, leads_to), limits.run))
         else:
             known.update(try_proofs(model, recovers, prover))
 
     def check_early(claim: Property) -> None:
-        with report_graph_progress(watch and partial(_report_progress, watch, claim)):
-            known[claim.name] = _check_property(model, claim, limits, reductions, native=native)
+        known[claim.name] = _check_property(model, claim, limits, reductions, native=native)
         if known[claim.name].stopped is Status.CANCELLED:
             raise KeyboardInterrupt
 
     for index, claim in enumerate(claims):
-        cache_key = "a future", model, claim, reductions, native, limits.max_depth, limits.max_states
+        cache_key = "liveness", model, claim, reductions, native, limits.max_depth, limits.max_states
         tape = None
         failures = list[str]()
         try:
@@ -96,12 +92,9 @@ def check_liveness(
                 before()
             if index == 0 and prover is not None and is_large:
                 prove_early(prover)
-            tape = None if keeping is None else keeping.folder / (digest(cache_key)[:32] + SUFFIX)
-            with (
-                checkpoint_graphs(tape, limits.seconds, failures.append),
-                report_graph_progress(watch and partial(_report_progress, watch, claim)),
-            ):
-                search = partial(_check_property, model, claim, limits, reductions, native=native)
+            tape = None if checkpoints is None else checkpoints.folder / (digest(cache_key)[:32] + SUFFIX)
+            with checkpoint_graphs(tape, limits, failures.append) as taped_limits:
+                search = partial(_check_property, model, claim, taped_limits, reductions, native=native)
                 outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, _is_decided)
             if (
                 prover is not None
@@ -111,11 +104,11 @@ def check_liveness(
             ):
                 outcome = try_proof(model, claim, prover) or outcome
         except STOP_ERRORS as error:  # wherever it occurs, the earlier results are still reported
-            outcome = replace(_make_interrupted_result(claim), stopped=Status.from_error(error))
+            outcome = _make_stopped_result(claim, Status.from_error(error))
         if tape is not None and _is_decided(outcome):
             tape.unlink(missing_ok=True)
-        elif tape is not None and keeping is not None and (remark := _describe_checkpoint(tape, failures)):
-            keeping.on_remark(f"{claim.name}: {remark}")
+        elif tape is not None and checkpoints is not None and (remark := _describe_checkpoint(tape, failures)):
+            checkpoints.on_remark(f"{claim.name}: {remark}")
         yield outcome
         if outcome.is_violated or outcome.stopped is Status.CANCELLED or (outcome.stopped and limits.run.is_expired):
             return
@@ -148,10 +141,6 @@ def _is_plain_recovers(claim: Property) -> bool:
     return claim.kind is PropertyKind.RECOVERS and claim.within is None
 
 
-def _report_progress(watch: Watch, claim: Property, states: int, size: int) -> None:
-    watch(Progress(states, 0, 0, size, claim.name))
-
-
 def _describe_checkpoint(tape: Path, failures: list[str]) -> str:
     if failures:
         return f"the latest progress could not be saved to {tape}: {failures[0]}"
@@ -165,6 +154,7 @@ def _is_decided(result: LivenessResult) -> bool:
 def _check_property(
     model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool
 ) -> LivenessResult:
+    limits = replace(limits, run=limits.run.labelled(claim.name))
     # These modules are imported late because NumPy is slow to import.
     if claim.kind is PropertyKind.RECOVERS and claim.within is not None:
         from oneleader.modelcheck.liveness.bounded_response import check_bounded_response
@@ -185,7 +175,7 @@ def _check_property(
     return check_leads_to(model, claim, limits, select_leads_to_reductions(reductions), native=native)
 
 
-def _make_interrupted_result(claim: Property) -> LivenessResult:
+def _make_stopped_result(claim: Property, status: Status) -> LivenessResult:
     if claim.kind is PropertyKind.RECOVERS:
-        return (RecoversResult if claim.within is None else BoundedResponseResult)(claim, stopped=Status.CANCELLED)
-    return (StaysResult if claim.kind is PropertyKind.STAYS else LeadsToResult)(claim, stopped=Status.CANCELLED)
+        return (RecoversResult if claim.within is None else BoundedResponseResult)(claim, stopped=status)
+    return (StaysResult if claim.kind is PropertyKind.STAYS else LeadsToResult)(claim, stopped=status)

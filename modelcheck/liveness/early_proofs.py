@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.liveness.recovers import RecoveryProver, try_proof
 from oneleader.modelcheck.liveness.results import RecoversResult
 from oneleader.modelcheck.semantics.model import Model
@@ -19,7 +20,7 @@ def try_proofs(model: Model, claims: Sequence[Property], prover: RecoveryProver)
 
 
 def try_proofs_in_background(
-    model: Model, claims: Sequence[Property], prover: RecoveryProver, meanwhile: Callable[[], None]
+    model: Model, claims: Sequence[Property], prover: RecoveryProver, meanwhile: Callable[[], None], run: RunContext
 ) -> dict[str, RecoversResult]:
     """Run `try_proofs` in another process, and call `meanwhile` in this one.
 
@@ -41,7 +42,7 @@ def try_proofs_in_background(
             return try_proofs(model, claims, prover)
         meanwhile()
         try:
-            results = proofs.result()
+            results = run.wait(proofs)
         except BrokenExecutor:
             return {}
     # The results refer to copies of the properties.

@@ -5,8 +5,7 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from contextvars import ContextVar
-from ctypes import POINTER, byref, c_int64, c_uint8, c_uint32, c_uint64, c_void_p
+from ctypes import byref, c_uint32, c_uint64, c_void_p
 from dataclasses import field
 from functools import partial
 
@@ -14,7 +13,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.analysis.shiftable_numbers import Epoch
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.liveness.checkpoint import attach, is_taped
+from oneleader.modelcheck.liveness.checkpoint import get_tape
 from oneleader.modelcheck.liveness.model_preparation import (
     get_leads_to_increment,
     is_channel_bound,
@@ -29,6 +28,7 @@ from oneleader.modelcheck.native.emit_context import Goals, goals_of
 from oneleader.modelcheck.native.engine import Explorer, NumberOverflowError, SearchOptions, Words, run_cancellable
 from oneleader.modelcheck.native.labels import Action, list_actions
 from oneleader.modelcheck.native.precompile import find_reductions
+from oneleader.modelcheck.native.source import declare_functions
 from oneleader.modelcheck.native.tiers import load_tiered, precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, Name, State, Successor
@@ -40,18 +40,6 @@ APART, PROMPT = 1, 2
 """What waits for messages in flight: only timers, or time as well. The values match `liveness.c`."""
 REBASE_DROPPING_STALE = 2
 """As in `model.h`."""
-
-_watch: ContextVar[Callable[[int, int], None] | None] = ContextVar("_watch", default=None)
-
-
-@contextmanager
-def report_graph_progress(watch: Callable[[int, int], None] | None) -> Iterator[None]:
-    """Periodically call `watch` with the number of states and bytes of the graph that is being built in the block."""
-    token = _watch.set(watch)
-    try:
-        yield
-    finally:
-        _watch.reset(token)
 
 
 class _Recovery(ctypes.Structure):
@@ -125,20 +113,20 @@ class CompiledModel:
         return frozenset(name for i, name in enumerate(self.explorer.emitted.bounds.names) if flags >> i & 1)
 
 
-def compute_liveness_reductions(prepared: Model, wanted: frozenset[str], limits: Limits) -> Reductions:
-    """Return those of the wanted reductions that can be computed within the time limit.
+def compute_liveness_reductions(prepared: Model, requested: frozenset[str], limits: Limits) -> Reductions:
+    """Return those of the requested reductions that can be computed within the time limit.
 
     A checkpoint is valid for only one program, so with a checkpoint the reductions do not depend on time."""
-    return find_reductions(prepared, wanted, 0.0 if is_taped() else limits.seconds, limits.run, covers=False)
+    return find_reductions(prepared, requested, 0.0 if get_tape(limits) else limits.seconds, limits.run, covers=False)
 
 
-def precompile_leads_to(model: Model, claim: Property, wanted: frozenset[str], run: RunContext) -> None:
+def precompile_leads_to(model: Model, claim: Property, requested: frozenset[str], run: RunContext) -> None:
     """Run the analyses for the first search of a `leads_to` without a time limit, and start an optimized build.
 
     Raises CompilerNotFoundError or UnsupportedModelError.
     """
     prepared = prepare_model(model, claim, get_leads_to_increment(model))
-    reductions = find_reductions(prepared, select_leads_to_reductions(wanted), 0.0, run, covers=False, is_early=True)
+    reductions = find_reductions(prepared, select_leads_to_reductions(requested), 0.0, run, covers=False, is_early=True)
     precompile_specialized(emit(prepared, reductions, goals_of(claim), model.protocol).program, run)
 
 
@@ -151,41 +139,8 @@ def compile_with_goals(
     """
     emitted = emit(model, reductions, goals, spec)
     library, optimizer = load_tiered(emitted.program, run.limit_optimization(QUICKLY_COMPILED))
-    words = POINTER(c_uint64)
-    library.graph_new.argtypes = [POINTER(SearchOptions), ctypes.c_int, ctypes.c_int]
-    library.graph_new.restype = c_void_p
-    library.graph_leave.argtypes, library.graph_leave.restype = [c_void_p, ctypes.c_int], None
-    for name in ("free", "cancel", "lose_messages"):
-        function = getattr(library, f"graph_{name}")
-        function.argtypes, function.restype = [c_void_p], None
-    for name in ("count", "steps", "bounds", "bytes"):
-        function = getattr(library, f"graph_{name}")
-        function.argtypes, function.restype = [c_void_p], c_uint64
-    library.graph_ignore.argtypes, library.graph_ignore.restype = [c_void_p, c_uint64], None
-    library.graph_parent.argtypes, library.graph_parent.restype = [c_void_p, c_uint32], c_uint32
-    library.graph_flags.argtypes = [c_void_p]
-    library.graph_flags.restype = POINTER(c_uint8)
-    library.graph_state.argtypes, library.graph_state.restype = [c_void_p, c_uint32, words], None
-    library.graph_find.argtypes, library.graph_find.restype = [c_void_p, words], c_uint32
-    library.graph_affords.argtypes = [c_void_p, c_uint64]
-    library.graph_reach.argtypes = [c_void_p]
-    library.graph_seed.argtypes = [c_void_p, c_void_p, words, c_uint32, ctypes.c_int]
-    library.graph_add.argtypes = [c_void_p, words]
-    library.graph_seeds_of.argtypes = [c_void_p, c_void_p, c_uint64, ctypes.c_int, POINTER(c_uint32)]
-    library.graph_seeds_of.restype = None
-    library.graph_recover.argtypes = [c_void_p, ctypes.c_int, POINTER(_Recovery)]
-    library.graph_future.argtypes = [c_void_p, c_uint32, ctypes.c_int, words]
-    library.graph_canonical.argtypes, library.graph_canonical.restype = [c_void_p, words, words], None
-    library.graph_steps_of_all.argtypes = [c_void_p, ctypes.c_int, ctypes.c_int, ctypes.c_int, c_uint64]
-    library.graph_edges.argtypes = [
-        c_void_p,
-        *(POINTER(POINTER(compiled)) for compiled in (c_uint32, c_uint32, c_uint32)),
-    ]
-    library.graph_edges.restype = c_uint64
-    library.graph_all_holding.argtypes = [c_void_p, c_uint32, c_int64, POINTER(c_uint8)]
-    library.graph_all_holding.restype = None
-    library.search_canonical.argtypes, library.search_canonical.restype = [words, words], None
-    library.search_too_large.argtypes = []
+    declare_functions(library, "search.c")
+    declare_functions(library, "liveness.c")
     return CompiledModel(Explorer(emitted, library, optimizer))
 
 
@@ -338,8 +293,10 @@ class Graph:
 
         This can raise `SearchStoppedError` or `NumberOverflowError`.
         """
-        watch = _watch.get()
-        report = None if watch is None else lambda: watch(len(self), self.bytes)
+
+        def report() -> None:
+            self.context.report(f"{len(self):,} states, {self.bytes / 2**20:,.0f} MiB")
+
         cancel = partial(self.compiled.core.graph_cancel, self.handle)
         code = run_cancellable(call, cancel, self.context, self.compiled.explorer.optimizer, report)
         status = Status.from_native(code, self.context)
@@ -375,13 +332,14 @@ def open_graph(
     Raises:
         MemoryError: The graph cannot be allocated.
     """
-    options = SearchOptions(limits.memory_bytes, limits.seconds, 1, 0, 0, 0)
+    options = SearchOptions(memory_bytes=limits.memory_bytes, seconds=limits.seconds, threads=1)
     mode = REBASE_DROPPING_STALE if drop_stale else int(rebasing)
     handle = c_void_p(compiled.core.graph_new(byref(options), int(symmetric), mode))
     if handle.value is None:
         raise MemoryError("not enough memory to start the search")
     try:
-        attach(compiled.explorer, handle)
+        if (tape := get_tape(limits)) is not None:
+            tape.attach(compiled.explorer, handle)
         if leaving:
             compiled.core.graph_leave(handle, int(levelling))
         with compiled.explorer.optimizer.activate():

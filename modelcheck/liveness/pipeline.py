@@ -58,7 +58,7 @@ class LivenessTask(Generic[ResultT]):
         return self.blank.claim
 
     def remaining_limits(self) -> Limits:
-        return replace(self.limits, seconds=seconds_left(self.limits.seconds, time.monotonic() - self.start_time))
+        return replace(self.limits, seconds=seconds_left(self.limits, time.monotonic() - self.start_time))
 
     def search(
         self,

@@ -18,8 +18,10 @@ SUFFIX = ".search"
 HEADER = json.dumps({"format": "oneleader-search", "version": 1})
 CHECKPOINT_INTERVAL_SECONDS = 300.0
 """The number of seconds between checkpoints. A checkpoint is written only at the end of a BFS level."""
-WENT_ON = "resumed from depth"
-BEGAN_ANEW = "restarted from scratch: a checkpoint made with --disk or --on cannot be used without them, and vice versa"
+RESUMED_REMARK = "resumed from depth"
+RESTARTED_REMARK = (
+    "restarted from scratch: a checkpoint made with --disk or --on cannot be used without them, and vice versa"
+)
 DAMAGED, TOO_LARGE = 1, 2
 
 
@@ -35,13 +37,13 @@ def get_checkpoint_path(emitted: ModelSource, folder: Path) -> Path:
     return folder / (hashlib.sha256(emitted.text.encode()).hexdigest()[:32] + SUFFIX)
 
 
-def to_be_kept(emitted: ModelSource) -> ModelSource:
+def add_checkpointing(emitted: ModelSource) -> ModelSource:
     return emitted.extend(read_c_source("checkpoint.c"))
 
 
 def compile_with_checkpoints(emitted: ModelSource, run: RunContext = DEFAULT_RUN) -> Explorer:
     """Compile an explorer that supports checkpoints. Raises CompilerNotFoundError or CompilationError."""
-    explorer = compile_model(to_be_kept(emitted), run=run)
+    explorer = compile_model(add_checkpointing(emitted), run=run)
     declare_functions(explorer.core, "checkpoint.c")
     return explorer
 
@@ -59,15 +61,15 @@ class CheckpointedSearch(NativeSearch):
         self.file = get_checkpoint_path(explorer.emitted, folder)
         self._c_strings = str(self.file).encode(), HEADER.encode()  # The C code keeps pointers to these.
         explorer.core.search_kept_in(self._search, *self._c_strings, every)
-        self.went_on_from: Progress | None = None
+        self.resumed_from: Progress | None = None
         if self.file.exists():
             try:
                 self._load_checkpoint()
             except CheckpointError:
                 explorer.core.search_free(self._search)
                 raise
-            self.went_on_from = self.progress()
-            self.resume_remarks = (f"{WENT_ON} {self.went_on_from.depth}",)
+            self.resumed_from = self.progress()
+            self.resume_remarks = (f"{RESUMED_REMARK} {self.resumed_from.depth}",)
 
     def _load_checkpoint(self) -> None:
         with self.file.open("rb") as file:

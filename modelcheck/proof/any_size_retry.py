@@ -7,15 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
-from oneleader.modelcheck.proof.encode.obligations import (
-    EVERYWHERE_SUFFIX,
-    Obligation,
-    Uses,
-)
-from oneleader.modelcheck.proof.size_problem import (
-    SizeProblem,
-    SizeProof,
-)
+from oneleader.modelcheck.proof.encode.obligations import EVERYWHERE_SUFFIX, Obligation, Uses
+from oneleader.modelcheck.proof.size_problem import SizeProblem, SizeProof
 from oneleader.modelcheck.proof.size_solver import (
     GUIDED_SECONDS,
     QUICK_QUERY_SECONDS,
@@ -24,16 +17,14 @@ from oneleader.modelcheck.proof.size_solver import (
     solve_obligations,
 )
 from oneleader.modelcheck.proof.solver_queue import SolverQueue
-from oneleader.modelcheck.proof.solvers import (
-    UNSAT,
-)
+from oneleader.modelcheck.proof.solvers import UNSAT
 
 GUIDED_TOTAL_TIME_FACTOR = 10
 """The total time for all such queries, as a multiple of the limit of a single query."""
 
 
 def retry_any_size(
-    ask: SolverQueue, covered: Sequence[SizeProblem], proofs: Mapping[int | None, SizeProof]
+    queue: SolverQueue, covered: Sequence[SizeProblem], proofs: Mapping[int | None, SizeProof]
 ) -> SizeProof:
     """Retry the open goals for any number of processes, with the cores of each proved size and then with everything.
 
@@ -41,11 +32,11 @@ def retry_any_size(
     """
     any_size = covered[0]
     proof = proofs[None]
-    deadline = time.monotonic() + GUIDED_TOTAL_TIME_FACTOR * ask.seconds
+    deadline = time.monotonic() + GUIDED_TOTAL_TIME_FACTOR * queue.seconds
     for item in covered[1:]:
         if not proof.proved and item.size in proofs and proofs[item.size].proved:
-            proof = _retry_with_minimal_cores(ask, any_size, proof, item, proofs[item.size].uses, deadline)
-    return proof if proof.proved else prove_size(ask, any_size, proof.uses)
+            proof = _retry_with_minimal_cores(queue, any_size, proof, item, proofs[item.size].uses, deadline)
+    return proof if proof.proved else prove_size(queue, any_size, proof.uses)
 
 
 def find_refuted_goals(proofs: Mapping[int | None, SizeProof]) -> set[tuple[str, str]]:
@@ -63,7 +54,7 @@ def _iter_open_goals(proof: SizeProof) -> Iterator[tuple[tuple[str, str], str]]:
 
 
 def _retry_with_minimal_cores(
-    ask: SolverQueue,
+    queue: SolverQueue,
     size: SizeProblem,
     proof: SizeProof,
     fixed: SizeProblem,
@@ -75,7 +66,7 @@ def _retry_with_minimal_cores(
     Too many hypotheses distract the solver. Clauses that only deny quorums keep their quantifiers. If a core is
     insufficient, all such clauses are added, because a proof for few processes may not need them.
     """
-    refused = dict(_iter_open_goals(proof))
+    open_goals = dict(_iter_open_goals(proof))
     uses = {name: dict(goal_uses) for name, goal_uses in proof.uses.items()}
     fixed_obligations = {item.name: item for item in fixed.obligations}
     quorum_clauses = {
@@ -83,21 +74,21 @@ def _retry_with_minimal_cores(
     }
     for item in size.obligations:
         for goal, core in known.get(item.name, {}).items():
-            if (item.name, goal) not in refused or time.monotonic() > deadline:
+            if (item.name, goal) not in open_goals or time.monotonic() > deadline:
                 continue
-            cores = _shrink_core(ask, fixed, fixed_obligations[item.name], goal, core)
+            cores = _shrink_core(queue, fixed, fixed_obligations[item.name], goal, core)
             for tried in (cores[-1], tuple(dict.fromkeys((*cores[-1], *quorum_clauses))), *cores[-2::-1]):
                 given = tuple(name + EVERYWHERE_SUFFIX if name in quorum_clauses else name for name in tried)
-                if time.monotonic() <= deadline and is_proved_from(ask, size, item, goal, given, GUIDED_SECONDS):
+                if time.monotonic() <= deadline and is_proved_from(queue, size, item, goal, given, GUIDED_SECONDS):
                     uses[item.name][goal] = given
-                    del refused[item.name, goal]
+                    del open_goals[item.name, goal]
                     break
     seen = {item.file.text: item for item in proof.answers}
-    return replace(proof, answers=solve_obligations(ask, size, uses, refused, seen), uses=uses)
+    return replace(proof, answers=solve_obligations(queue, size, uses, open_goals, seen), uses=uses)
 
 
 def _shrink_core(
-    ask: SolverQueue, size: SizeProblem, obligation: Obligation, goal: str, core: tuple[str, ...]
+    queue: SolverQueue, size: SizeProblem, obligation: Obligation, goal: str, core: tuple[str, ...]
 ) -> list[tuple[str, ...]]:
     """Return successively smaller sufficient sets of hypotheses, by deleting one hypothesis at a time.
 
@@ -106,6 +97,6 @@ def _shrink_core(
     cores = [core]
     for name in core:
         fewer = tuple(other for other in cores[-1] if other != name)
-        if is_proved_from(ask, size, obligation, goal, fewer, 3 * QUICK_QUERY_SECONDS):
+        if is_proved_from(queue, size, obligation, goal, fewer, 3 * QUICK_QUERY_SECONDS):
             cores.append(fewer)
     return cores

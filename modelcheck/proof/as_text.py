@@ -40,10 +40,10 @@ RECHECK_VERDICTS = {
 
 
 def describe_proof(
-    proof: Proof, wrong: ProofFailure | None, seconds: float, warnings: Sequence[str], *, verbose: bool = False
+    proof: Proof, failure: ProofFailure | None, seconds: float, warnings: Sequence[str], *, verbose: bool = False
 ) -> Iterator[str]:
     """Describe a proof attempt, and end with its verdict. With `verbose`, include the invariant and the formulas."""
-    is_violated = wrong is not None and wrong.is_real
+    is_violated = failure is not None and failure.is_real
     has_proof = not is_violated or proof.proved  # Safety can be proved although a liveness property is violated.
     if verbose and has_proof:
         yield from _describe_in_full(proof)
@@ -57,19 +57,19 @@ def describe_proof(
         "Recovery", _list_recovery(recovered, lambda name: format_property_list(proof.original, [name]))
     )
     yield from format_section("At run time", _list_guarantees(proof.guarantees))
-    yield from format_section("Assumptions", _list_assumptions(proof, wrong))
+    yield from format_section("Assumptions", _list_assumptions(proof, failure))
     yield from format_section("Timers", describe_timers(proof.original))
-    yield from format_section("Not covered", _list_gaps(proof, wrong))
+    yield from format_section("Not covered", _list_gaps(proof, failure))
     yield from format_section("Warning", (warning.strip() for warning in warnings))
     if not has_proof:
         yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes))
     else:
         yield from format_section("Method", _describe_method(proof, seconds, verbose))
-        yield from format_section("Problem", _list_problems(proof, None if is_violated else wrong))
-        yield from format_section("Next step", _list_next_steps(proof, wrong))
-        if wrong is not None and wrong.suggestion is not None:
-            yield from _describe_suggestion(proof.original, wrong.suggestion)
-    yield _state_verdict(proof, wrong)
+        yield from format_section("Problem", _list_problems(proof, None if is_violated else failure))
+        yield from format_section("Next step", _list_next_steps(proof, failure))
+        if failure is not None and failure.suggestion is not None:
+            yield from _describe_suggestion(proof.original, failure.suggestion)
+    yield _state_verdict(proof, failure)
 
 
 def _describe_in_full(proof: Proof) -> Iterator[str]:
@@ -123,11 +123,11 @@ def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
             yield from (f"  - {assumption}" for assumption in list_assumptions(result.guarantee, proved))
 
 
-def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
+def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     faults, clocks = proof.faults, proof.setting(None).protocol.clocks
-    if wrong is not None and wrong.is_real and wrong.trace is not None and not proof.proved:
+    if failure is not None and failure.is_real and failure.trace is not None and not proof.proved:
         # The violated property may be stated with fewer faults.
-        faults, clocks = wrong.trace.model.faults, wrong.trace.model.protocol.clocks
+        faults, clocks = failure.trace.model.faults, failure.trace.model.protocol.clocks
     own = proof.original.network
     is_worse = includes_own_network(proof.original, proof.assumptions)
     includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
@@ -135,13 +135,13 @@ def _list_assumptions(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
     common = time_to_json(clocks, faults)
     yield from common
-    for part in () if wrong is not None and wrong.is_real and not proof.proved else proof.beside:
+    for part in () if failure is not None and failure.is_real and not proof.proved else proof.beside:
         timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
         yield from (line + _describe_restriction(part) for line in timing if line not in common)
 
 
-def _list_gaps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
-    if wrong is not None and wrong.is_real:
+def _list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
+    if failure is not None and failure.is_real:
         yield "all other properties, because the command stops at the first violation"
         return
     yield from describe_unmet(proof.original, proof.guarantees)
@@ -189,9 +189,9 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
             )
 
 
-def _list_problems(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
-    if wrong is not None:
-        yield wrong.reason
+def _list_problems(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
+    if failure is not None:
+        yield failure.reason
     for part in proof.parts:
         for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused):
             yield f"{_join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
@@ -245,11 +245,11 @@ def _describe_suggestion(protocol: Protocol, suggestion: Suggestion) -> Iterator
     yield format_clauses(suggestion.clauses)
 
 
-def _describe_missing_clause(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
+def _describe_missing_clause(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     rerun = "and run the command again with --clauses FILE."
-    if wrong is None or wrong.gap is None:
+    if failure is None or failure.gap is None:
         yield f"Write further invariant clauses in a file, {rerun}"
-    elif wrong.suggestion is not None:
+    elif failure.suggestion is not None:
         yield f"Add the suggestion below to a file, {rerun}"
     else:
         yield "Work out whether a run can reach the starting state in the chart."
@@ -258,7 +258,7 @@ def _describe_missing_clause(proof: Proof, wrong: ProofFailure | None) -> Iterat
             yield "Add a `check` to the spec, because the prover suggests only clauses that it has model-checked."
 
 
-def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
+def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
         if not part.shown and not part.is_searchable:
             yield "Rewrite the construct. Replace `term + skip` with `if skip == 1: ... else: ...`, for example."
@@ -267,7 +267,7 @@ def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
             yield "The search finds no clauses about clocks. For examples, run `oneleader specs lease --copy FILE`."
         elif not part.shown and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
-            if wrong is None or wrong.suggestion is None:
+            if failure is None or failure.suggestion is None:
                 yield "To see which clauses are missing without waiting for the search, use --no-search."
         if any(
             obligation.answer in UNDECIDED
@@ -277,7 +277,7 @@ def _list_next_steps(proof: Proof, wrong: ProofFailure | None) -> Iterator[str]:
         ):
             yield "Allow more time for each solver query with --time."
         if part.unproved:
-            yield from _describe_missing_clause(proof, wrong)
+            yield from _describe_missing_clause(proof, failure)
         if not part.shown and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):
@@ -293,11 +293,11 @@ def _find_counted_majority(protocol: Protocol) -> int | None:
     return None
 
 
-def _state_verdict(proof: Proof, wrong: ProofFailure | None) -> str:
+def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
     name = proof.original.name
-    if wrong is not None and wrong.is_real:
+    if failure is not None and failure.is_real:
         safety = f"; {describe_safety(proof)}" if proof.proved else ""
-        return f"{name}: violated ({format_violation(wrong.reason)}){safety}"
+        return f"{name}: violated ({format_violation(failure.reason)}){safety}"
     # A size counts as proved only if every property is proved for it.
     open_sizes = {size.size for part in proof.parts for size in part.sizes if not size.proved}
     proved = _join_sizes([size.description for size in proof.sizes if size.size not in open_sizes])

@@ -16,27 +16,13 @@ from collections.abc import Callable, Iterable, Mapping
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
-from oneleader.modelcheck.proof.encode.obligations import (
-    AT_TOKEN_SUFFIX,
-    EVERYWHERE_SUFFIX,
-    Goal,
-)
+from oneleader.modelcheck.proof.encode.obligations import AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import describe_sizes
-from oneleader.modelcheck.proof.size_problem import (
-    SizeProblem,
-    SizeProof,
-    describe_unsupported,
-)
-from oneleader.modelcheck.proof.size_solver import (
-    FIRST_ATTEMPT_SECONDS,
-    Used,
-    prove_size,
-)
+from oneleader.modelcheck.proof.size_problem import SizeProblem, SizeProof, describe_unsupported
+from oneleader.modelcheck.proof.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
 from oneleader.modelcheck.proof.solver_queue import SolverQueue
-from oneleader.modelcheck.proof.solvers import (
-    open_z3_pool,
-)
+from oneleader.modelcheck.proof.solvers import open_z3_pool
 from oneleader.spec.protocol import Constant
 
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
@@ -80,8 +66,8 @@ def discharge(
     proofs: dict[int | None, SizeProof] = {}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
     with open_z3_pool(run) as pool:
-        ask = SolverQueue(pool, seconds)
-        ask_briefly = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))
+        queue = SolverQueue(pool, seconds)
+        brief_queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))
         for size_problem in covered if needs is None else sorted(covered, key=lambda problem: problem.size is None):
             refuted = find_refuted_goals(proofs) if size_problem.size is None else set()
             is_brief = size_problem.size is None and covered[1:] and (needs is None or refuted)
@@ -90,7 +76,7 @@ def discharge(
                 for name, goal_uses in size_problem.proved_earlier.items():
                     guide[name] = {**guide.get(name, {}), **goal_uses}
                 proof = proofs[size_problem.size] = prove_size(
-                    ask_briefly if is_brief else ask, size_problem, guide, refuted
+                    brief_queue if is_brief else queue, size_problem, guide, refuted
                 )
             except UnprovableError as problem:  # Some formulas fail only when they are rendered.
                 refusals[size_problem.size] = describe_unsupported(problem, size_problem.setting.protocol)
@@ -101,7 +87,7 @@ def discharge(
             run.report(_describe_progress(size_problem, proof))
         if covered[1:] and None in proofs and not proofs[None].proved and not find_refuted_goals(proofs):
             run.report(f"{proofs[None].description}: retrying the open obligations with other hypotheses")
-            proofs[None] = retry_any_size(ask, covered, proofs)
+            proofs[None] = retry_any_size(queue, covered, proofs)
             run.report(_describe_progress(covered[0], proofs[None]))
     for size_problem in size_problems:
         if refusals[size_problem.size]:
@@ -112,12 +98,12 @@ def discharge(
     return tuple(proofs[size] for size in settings)
 
 
-def choose_hypotheses(size: SizeProblem, needs: Needs) -> Used:
+def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
     """Choose each goal's hypotheses: all background assumptions, and the clauses that inference needed.
 
     Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated.
     """
-    uses: Used = {}
+    uses: UsedHypotheses = {}
     leader = size.setting.protocol.leader
     is_literal = leader is not None and isinstance(leader.token, Constant)  # No other term then mentions the token.
     for obligation in size.obligations:

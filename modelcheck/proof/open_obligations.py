@@ -41,9 +41,11 @@ def guess_inductive(setting: Setting, clauses: tuple[str, ...], seconds: float, 
     try:
         obligations = [item for item in build_size_obligations(setting, clauses) if not _is_implication(item.name)]
         with open_z3_pool(run) as pool:
-            ask = SolverQueue(pool, seconds)
-            futures = [ask(render_obligation(setting, item, {}, cache), reuses_context=True) for item in obligations]
-            answers = {answer for future in futures for answer, _ in ask.wait(future)[0]}
+            queue = SolverQueue(pool, seconds)
+            futures = [
+                queue.submit(render_obligation(setting, item, {}, cache), reuses_context=True) for item in obligations
+            ]
+            answers = {answer for future in futures for answer, _ in queue.wait(future)[0]}
     except UnprovableError:
         return None
     return {UNSAT: True, "sat": False}.get(combine_answers(answers))

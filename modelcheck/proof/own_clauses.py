@@ -24,24 +24,13 @@ from oneleader.modelcheck.proof.attempts import (
 )
 from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
-from oneleader.modelcheck.proof.inference.printing.declarations import (
-    ClauseDeclaration,
-)
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
-from oneleader.modelcheck.proof.open_obligations import (
-    guess_inductive,
-    list_open_obligations,
-    only_implications_fail,
-)
+from oneleader.modelcheck.proof.open_obligations import guess_inductive, list_open_obligations, only_implications_fail
 from oneleader.modelcheck.proof.result import Proof
-from oneleader.modelcheck.proof.scope import (
-    resolve_assumptions,
-)
+from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import SizeProof, is_hopeless
-from oneleader.modelcheck.proof.statements import (
-    describe_claims_under,
-    extract_claim_names,
-)
+from oneleader.modelcheck.proof.statements import describe_claims_under, extract_claim_names
 from oneleader.modelcheck.proof.stored_invariants import is_unedited_template, list_stored_invariants
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol

@@ -6,24 +6,13 @@ from collections import Counter
 from enum import Enum, auto
 
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.printing.declarations import (
-    ClauseDeclaration,
-)
+from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
-from oneleader.modelcheck.proof.scope import (
-    Assumptions,
-    expand_size,
-    make_proof_setting,
-)
+from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof
-from oneleader.modelcheck.proof.statements import (
-    describe_claims_under,
-    extract_claim_names,
-)
-from oneleader.modelcheck.semantics.properties import (
-    property_names,
-)
+from oneleader.modelcheck.proof.statements import describe_claims_under, extract_claim_names
+from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 

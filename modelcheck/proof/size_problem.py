@@ -16,12 +16,7 @@ from oneleader.modelcheck.proof.encode.obligations import (
 )
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
-from oneleader.modelcheck.proof.solvers import (
-    UNSAT,
-    open_z3_pool,
-    strip_push_pop,
-    z3_answers,
-)
+from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, strip_push_pop, z3_answers
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol

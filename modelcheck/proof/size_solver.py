@@ -15,19 +15,9 @@ from oneleader.modelcheck.proof.encode.obligations import (
 )
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import describe_sizes
-from oneleader.modelcheck.proof.size_problem import (
-    ObligationFile,
-    ObligationResult,
-    SizeProblem,
-    SizeProof,
-)
+from oneleader.modelcheck.proof.size_problem import ObligationFile, ObligationResult, SizeProblem, SizeProof
 from oneleader.modelcheck.proof.solver_queue import Solution, SolverQueue, pad_answers
-from oneleader.modelcheck.proof.solvers import (
-    UNDECIDED,
-    UNSAT,
-    extract_query,
-    strip_push_pop,
-)
+from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT, extract_query, strip_push_pop
 from oneleader.modelcheck.proof.unsat_core import find_needed_hypotheses
 
 FIRST_ATTEMPT_SECONDS = 2.0
@@ -38,13 +28,13 @@ GUIDED_SECONDS = 5.0
 """The time limit of a query with few hypotheses."""
 QUICK_QUERY_SECONDS = 1.0
 """The time limit of a query that is answered either quickly or not at all."""
-Used = dict[str, dict[str, tuple[str, ...]]]
-Open = dict[tuple[str, str], str]
-"""By obligation and goal, `Used` holds the hypotheses that were used, and `Open` the answers for unproved goals."""
+UsedHypotheses = dict[str, dict[str, tuple[str, ...]]]
+OpenGoals = dict[tuple[str, str], str]
+"""By obligation and goal: the hypotheses that were used, and the answers for the unproved goals."""
 
 
 def prove_size(
-    ask: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses], refuted: Collection[tuple[str, str]] = ()
+    queue: SolverQueue, size: SizeProblem, guide: Mapping[str, Uses], refuted: Collection[tuple[str, str]] = ()
 ) -> SizeProof:
     """Prove one size with the hypotheses in `guide`, or with all hypotheses where those are missing or insufficient.
 
@@ -56,43 +46,49 @@ def prove_size(
         ]
         for item in size.obligations
     }
-    new_uses, refused = _solve_with_all_hypotheses(ask, size, unguided)
-    refused |= dict.fromkeys(refuted, "sat")
+    new_uses, open_goals = _solve_with_all_hypotheses(queue, size, unguided)
+    open_goals |= dict.fromkeys(refuted, "sat")
     uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
     # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
     is_hasty = size.has_many_messages and any(guide.values())
     known: dict[str, ObligationResult] = {}
     if size.setting.any_number and any(guide.values()):
-        known = _repair_guide(ask, size, uses, refused)
+        known = _repair_guide(queue, size, uses, open_goals)
     answers = solve_obligations(
-        SolverQueue(ask.pool, min(ask.seconds, GUIDED_SECONDS)) if is_hasty else ask, size, uses, refused, known
+        SolverQueue(queue.pool, min(queue.seconds, GUIDED_SECONDS)) if is_hasty else queue,
+        size,
+        uses,
+        open_goals,
+        known,
     )
     missing = {
-        item.file.name: [goal for goal in item.open if (item.file.name, goal) not in refused]
+        item.file.name: [goal for goal in item.open if (item.file.name, goal) not in open_goals]
         for item in answers[len(size.quorums) :]
     }
     if any(missing.values()):
-        retried_uses, still_open = _solve_with_all_hypotheses(ask, size, missing)
+        retried_uses, still_open = _solve_with_all_hypotheses(queue, size, missing)
         for name, goals in missing.items():
             kept = {goal: hypotheses for goal, hypotheses in uses[name].items() if goal not in goals}
             uses[name] = {**kept, **retried_uses.get(name, {})}
         known = {item.file.text: item for item in answers if item.shown or not is_hasty}
-        answers = solve_obligations(ask, size, uses, {**refused, **still_open}, known)
+        answers = solve_obligations(queue, size, uses, {**open_goals, **still_open}, known)
     return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
 
 
-def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open) -> dict[str, ObligationResult]:
+def _repair_guide(
+    queue: SolverQueue, size: SizeProblem, uses: UsedHypotheses, open_goals: OpenGoals
+) -> dict[str, ObligationResult]:
     """Try each goal briefly, replace its entry in `uses` if other hypotheses do better, and return the proved files.
 
     For any number of processes, Z3 rarely detects that hypotheses are insufficient, and runs until the time limit. A
     goal may need a clause that small instances did not, or a quorum clause at a process that its instances miss.
     """
-    briefly = SolverQueue(ask.pool, min(ask.seconds, QUICK_QUERY_SECONDS))
-    answers = solve_obligations(briefly, size, uses, refused, {})
+    briefly = SolverQueue(queue.pool, min(queue.seconds, QUICK_QUERY_SECONDS))
+    answers = solve_obligations(briefly, size, uses, open_goals, {})
     still_open: defaultdict[str, list[str]] = defaultdict(list)
     retries = []
     for obligation, result in zip(size.obligations, answers[len(size.quorums) :], strict=True):
-        for goal in (goal for goal in result.open if (obligation.name, goal) not in refused):
+        for goal in (goal for goal in result.open if (obligation.name, goal) not in open_goals):
             names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in uses[obligation.name][goal])
             whole = tuple(name + EVERYWHERE_SUFFIX * (name in size.clauses) for name in names)
             if is_proved_from(briefly, size, obligation, goal, whole):
@@ -100,69 +96,69 @@ def _repair_guide(ask: SolverQueue, size: SizeProblem, uses: Used, refused: Open
             else:
                 still_open[obligation.name].append(goal)
                 retries.append((obligation, goal, whole))
-    longer = SolverQueue(ask.pool, min(ask.seconds, FIRST_ATTEMPT_SECONDS))
+    longer = SolverQueue(queue.pool, min(queue.seconds, FIRST_ATTEMPT_SECONDS))
     cores, unproved = _solve_with_all_hypotheses(longer, size, still_open)
     for name, goal_cores in cores.items():
         uses[name] |= goal_cores
     # The brief attempt may have failed only because the machine is slow, and no later attempt uses these hypotheses.
     for obligation, goal, whole in retries:
         is_undecided = unproved.get((obligation.name, goal)) in UNDECIDED
-        if is_undecided and is_proved_from(ask, size, obligation, goal, whole, GUIDED_SECONDS):
+        if is_undecided and is_proved_from(queue, size, obligation, goal, whole, GUIDED_SECONDS):
             uses[obligation.name][goal] = whole
     return {result.file.text: result for result in answers if result.shown}
 
 
 def _solve_with_all_hypotheses(
-    ask: SolverQueue, size: SizeProblem, goal_names: Mapping[str, Collection[str]]
-) -> tuple[Used, Open]:
+    queue: SolverQueue, size: SizeProblem, goal_names: Mapping[str, Collection[str]]
+) -> tuple[UsedHypotheses, OpenGoals]:
     """Solve the `goal_names` goals with all hypotheses, and return their unsat cores and the open goals.
 
     An undecided goal is retried alone with its quantifiers expanded, because Z3 is weaker in incremental mode. If there
     are too many messages to expand, a SAT solver computes the core, which `solve_obligations` then confirms.
     """
-    uses: Used = {}
-    refused: Open = {}
+    uses: UsedHypotheses = {}
+    open_goals: OpenGoals = {}
 
     def record(name: str, goals: list[str], future: Future[Solution]) -> None:
-        for goal, (answer, core) in zip(goals, pad_answers(ask.wait(future)[0], len(goals)), strict=True):
+        for goal, (answer, core) in zip(goals, pad_answers(queue.wait(future)[0], len(goals)), strict=True):
             if answer == UNSAT:
                 uses.setdefault(name, {})[goal] = _parse_core(core)
-                refused.pop((name, goal), None)
+                open_goals.pop((name, goal), None)
             else:
-                refused[name, goal] = answer
+                open_goals[name, goal] = answer
 
     pending = []
     limit = QUICK_QUERY_SECONDS if size.has_many_messages else None
     for obligation in size.obligations:
         if goal_names.get(obligation.name):
             goals = [goal.name for goal in obligation.goals if goal.name in goal_names[obligation.name]]
-            pending.append((obligation.name, goals, ask(size.text(obligation, {}, goals, cores=True), limit)))
+            pending.append((obligation.name, goals, queue.submit(size.text(obligation, {}, goals, cores=True), limit)))
     for name, goals, future in pending:
         record(name, goals, future)
     undecided = [
         (obligation, goal)
         for obligation in size.obligations
         for goal in obligation.goals
-        if refused.get((obligation.name, goal.name)) in UNDECIDED
+        if open_goals.get((obligation.name, goal.name)) in UNDECIDED
     ]
     if size.has_many_messages:
         named = {(obligation.name, goal.name): (obligation, goal) for obligation, goal in undecided}
         cache_key = "needed hypotheses", size.setting, size.clauses
         sat_cores = map_forked(
-            lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), ask.pool.run, cache_key
+            lambda name: find_needed_hypotheses(size.setting, *named[name]), list(named), queue.pool.run, cache_key
         )
         for (obligation, goal), names in zip(undecided, sat_cores, strict=True):
             if names is not None:
                 uses.setdefault(obligation.name, {})[goal.name] = names
-                del refused[obligation.name, goal.name]
-        return uses, refused
+                del open_goals[obligation.name, goal.name]
+        return uses, open_goals
     retries = [
-        (obligation.name, [goal.name], ask(size.text_alone(obligation.name, goal.name)))
+        (obligation.name, [goal.name], queue.submit(size.text_alone(obligation.name, goal.name)))
         for obligation, goal in undecided
     ]
     for name, goals, future in retries:
         record(name, goals, future)
-    return uses, refused
+    return uses, open_goals
 
 
 def _parse_core(core: Iterable[str]) -> tuple[str, ...]:
@@ -175,28 +171,32 @@ def _parse_core(core: Iterable[str]) -> tuple[str, ...]:
 
 
 def is_proved_from(
-    ask: SolverQueue,
+    queue: SolverQueue,
     size: SizeProblem,
     obligation: Obligation,
     goal: str,
     hypotheses: tuple[str, ...],
     seconds: float | None = None,
 ) -> bool:
-    responses, _ = ask.wait(ask(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds))
+    responses, _ = queue.wait(queue.submit(strip_push_pop(size.text(obligation, {goal: hypotheses}, [goal])), seconds))
     return [answer for answer, _ in responses] == [UNSAT]
 
 
 def solve_obligations(
-    ask: SolverQueue, size: SizeProblem, uses: Mapping[str, Uses], refused: Open, known: Mapping[str, ObligationResult]
+    queue: SolverQueue,
+    size: SizeProblem,
+    uses: Mapping[str, Uses],
+    open_goals: OpenGoals,
+    known: Mapping[str, ObligationResult],
 ) -> tuple[ObligationResult, ...]:
-    """Solve all obligations with the hypotheses in `uses`, skipping the `refused` goals and the `known` files."""
+    """Solve all obligations with the hypotheses in `uses`, skipping the `open_goals` and the `known` files."""
     if size.earlier is not None:
         known = {**{result.file.text: result for result in size.earlier.answers}, **known}
     pending: list[tuple[ObligationFile, list[str], Future[Solution] | None]] = [
-        (file, list(file.goals), None if file.text in known else ask(file.text)) for file in size.quorums
+        (file, list(file.goals), None if file.text in known else queue.submit(file.text)) for file in size.quorums
     ]
     is_easy = not size.setting.any_number and not size.has_many_messages
-    answered = dict(refused)
+    answered = dict(open_goals)
     for obligation in size.obligations:
         file = size.file(obligation, uses[obligation.name])
         for goal, hypotheses in size.proved_earlier.get(obligation.name, {}).items():
@@ -204,17 +204,17 @@ def solve_obligations(
                 answered[obligation.name, goal] = UNSAT
         goals = [goal for goal in file.goals if (obligation.name, goal) not in answered]
         text = file.text if len(goals) == len(file.goals) else size.text(obligation, uses[obligation.name], goals)
-        pending.append((file, goals, None if file.text in known else ask(text, reuses_context=is_easy)))
+        pending.append((file, goals, None if file.text in known else queue.submit(text, reuses_context=is_easy)))
     results = []
     for file, goals, future in pending:
         if future is None:
             results.append(known[file.text])
             continue
-        responses, seconds = ask.wait(future)
+        responses, seconds = queue.wait(future)
         new = dict(zip(goals, (answer for answer, _ in pad_answers(responses, len(goals))), strict=True))
         for goal in goals if len(goals) > 1 else ():
             if new[goal] in UNDECIDED:
-                ((new[goal], _), *_), more = ask.wait(ask(extract_query(file.text, file.goals.index(goal))))
+                ((new[goal], _), *_), more = queue.wait(queue.submit(extract_query(file.text, file.goals.index(goal))))
                 seconds += more
         answers = tuple(new.get(goal) or answered[file.name, goal] for goal in file.goals)
         results.append(ObligationResult(file, answers, seconds))

@@ -9,13 +9,7 @@ from concurrent.futures import Future
 from oneleader.modelcheck.base.ray_cluster import ClusterError
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
-from oneleader.modelcheck.proof.solvers import (
-    UNSAT,
-    SolverResponse,
-    Z3Pool,
-    z3_answers,
-    z3_version,
-)
+from oneleader.modelcheck.proof.solvers import UNSAT, SolverResponse, Z3Pool, z3_answers, z3_version
 from oneleader.spec.immutable import immutable
 
 Solution = tuple[list[SolverResponse], float]
@@ -29,7 +23,7 @@ class SolverQueue:
     pool: Z3Pool
     seconds: float
 
-    def __call__(self, text: str, seconds: float | None = None, *, reuses_context: bool = False) -> Future[Solution]:
+    def submit(self, text: str, seconds: float | None = None, *, reuses_context: bool = False) -> Future[Solution]:
         self.pool.run.check()
         entry = CacheEntry[Solution](self.pool.run.cache, (z3_version(), text))
         if entry.found:

@@ -5,18 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_step_goals
-from oneleader.modelcheck.proof.scope import (
-    ANY,
-    Assumptions,
-    expand_size,
-    make_proof_setting,
-)
-from oneleader.modelcheck.semantics.properties import (
-    FAILURE,
-    QUORUMS_INTERSECT,
-    STANDARD_TEXTS,
-    quorum_definitions,
-)
+from oneleader.modelcheck.proof.scope import ANY, Assumptions, expand_size, make_proof_setting
+from oneleader.modelcheck.semantics.properties import FAILURE, QUORUMS_INTERSECT, STANDARD_TEXTS, quorum_definitions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.show import show

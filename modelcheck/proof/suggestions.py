@@ -21,10 +21,7 @@ from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.backward_search import MAX_CLAUSES_PER_CTI, minimize_core
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, InvariantPart
-from oneleader.modelcheck.proof.inference.pair_tokens import (
-    make_token_bound,
-    reduce_pair_token,
-)
+from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration, declare_part
 from oneleader.modelcheck.proof.inference.queries import Goal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses

@@ -20,7 +20,7 @@ from oneleader.modelcheck.traces.trace import Trace
 
 Search = Callable[[Limits], AbstractContextManager[RunningSearch]]
 
-GIVEN_UP = f"partial-order reduction was abandoned: {TOO_MUCH.name}"
+ABANDONED_REMARK = f"partial-order reduction was abandoned: {TOO_MUCH.name}"
 
 
 class ReducingSearch:
@@ -78,7 +78,7 @@ class ReducingSearch:
             return first
         outcome = self._run_reduced(first, watch)
         if outcome is None:
-            self._remarks = (GIVEN_UP,)
+            self._remarks = (ABANDONED_REMARK,)
             outcome = self._run_search(self._plain, watch)
         elif outcome.violations:
             outcome = self._minimize_counterexample(outcome, watch)

@@ -103,15 +103,19 @@ def _list_excluded_faults(declared: ir.Property | None) -> tuple[str, ...]:
     return () if declared is None else tuple(sorted(kind.value for kind in declared.without))
 
 
-def with_futures(
-    liveness: tuple[LivenessResult, ...], answer: Answer, reason: str, is_spread: bool, run: RunContext = DEFAULT_RUN
+def add_liveness_answers(
+    liveness: tuple[LivenessResult, ...],
+    answer: Answer,
+    reason: str,
+    is_distributed: bool,
+    run: RunContext = DEFAULT_RUN,
 ) -> tuple[Answer, str]:
     """Combine the safety answer with the liveness results, and return the worst answer with its reason."""
     for result in liveness:
         if result.is_violated:
             return Answer.VIOLATED, f"{result.claim.name}: {_describe_violation(result)}"
     for result in liveness:
-        if result.stopped is Status.MEMORY and is_spread:
+        if result.stopped is Status.MEMORY and is_distributed:
             note = "liveness is checked only in this machine's memory"
             return Answer.UNKNOWN, f"{result.claim.name}: {STOPPED[result.stopped]}; {note}"
         if result.stopped is not None:

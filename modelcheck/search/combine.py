@@ -8,11 +8,7 @@ from oneleader.modelcheck.search.exploration import report_unstarted
 from oneleader.modelcheck.search.models import describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Coverage, Exploration, Verdict
 from oneleader.modelcheck.semantics.model import Model
-from oneleader.spec.protocol import (
-    Check,
-    PropertyKind,
-    Protocol,
-)
+from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
 REACHABLE = PropertyKind.REACHABLE.value
 

@@ -19,12 +19,12 @@ from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearc
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.checkpoint import (
-    BEGAN_ANEW,
+    RESTARTED_REMARK,
     CheckpointedSearch,
     CheckpointError,
+    add_checkpointing,
     compile_with_checkpoints,
     get_checkpoint_path,
-    to_be_kept,
 )
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.engine import NativeSearch, NumberOverflowError, compile_model, compile_tiered
@@ -136,7 +136,7 @@ def prepare_engine(
         except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
             if distribution is None:
                 option = "--resume"
-            elif distribution.team.where:
+            elif distribution.pool.where:
                 option = "--on"
             else:
                 option = "--disk"
@@ -250,7 +250,7 @@ def _compile_search(
     else:
         # A model that supports a proof has few reductions and a short time limit.
         native = compile_tiered(emitted, run, expect_long_search=model.for_proofs)
-    other_variant = add_sharding(emitted) if distribution is None else to_be_kept(emitted)
+    other_variant = add_sharding(emitted) if distribution is None else add_checkpointing(emitted)
 
     def open_search(limits: Limits) -> NativeSearch | ShardedSearch:
         if distribution is not None:
@@ -285,7 +285,7 @@ class _NativeSearchAdapter:
     def __init__(self, search: NativeSearch | ShardedSearch, *, is_restarted: bool) -> None:
         self._search = search
         self._explorer = search.explorer
-        self.resume_remarks = (BEGAN_ANEW,) if is_restarted else search.resume_remarks
+        self.resume_remarks = (RESTARTED_REMARK,) if is_restarted else search.resume_remarks
         self._raw_hits: dict[Hit, Hit] = {}
         """Maps each hit as reported to the caller to the hit that the POR search found."""
 

@@ -14,7 +14,12 @@ from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.checkpoint.result_cache import NO_CACHE, CacheEntry
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness, liveness_properties
 from oneleader.modelcheck.search import no_compiler
-from oneleader.modelcheck.search.answers import decide_exploration, describe_stop, iter_property_results, with_futures
+from oneleader.modelcheck.search.answers import (
+    add_liveness_answers,
+    decide_exploration,
+    describe_stop,
+    iter_property_results,
+)
 from oneleader.modelcheck.search.engines import Engine, EngineKind, prepare_engine
 from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
 from oneleader.modelcheck.search.options import Options
@@ -114,15 +119,14 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             _limit_memory(options.limits),
             options.choice.reductions,
             native=options.choice.engine is not EngineKind.PYTHON,
-            keeping=None if directory is None else CheckpointSettings(directory, remarks.append),
-            watch=watch_search(run),
+            checkpoints=None if directory is None else CheckpointSettings(directory, remarks.append),
             before=partial(_precompile, model, outcome, later_models, options) if safety.engine == "native" else None,
             prover=None if prover is None else partial(prover, run=run.quiet()),
             is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
             has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
         )
     )
-    answer, reason = with_futures(liveness, safety.answer, safety.reason, options.distribution is not None, run)
+    answer, reason = add_liveness_answers(liveness, safety.answer, safety.reason, options.distribution is not None, run)
     return replace(
         safety,
         answer=answer,

@@ -18,7 +18,7 @@ from oneleader.spec.environment import is_covered
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, Check, Fault, FaultKind, Network, Protocol, Row
 
-OF_NETWORK = ("loss", "duplication", "reordering")
+NETWORK_FAULTS = ("loss", "duplication", "reordering")
 
 
 Cause = tuple[str, ...]
@@ -64,7 +64,7 @@ def find_minimal_faults(
         if not is_covered(fault.kind, timed=protocol.timed)
         if any(fault.kind not in _find_excluded_faults(row, options) for row in check.rows)
     )
-    possible = (*(word for word in OF_NETWORK if getattr(network, word)), *map(str, faults))
+    possible = (*(word for word in NETWORK_FAULTS if getattr(network, word)), *map(str, faults))
     smallest: list[Cause] = []
     undecided: list[Cause] = []
     channel = 0
@@ -122,7 +122,7 @@ def _check_row(
 
     A violation of another property does not stop the search.
     """
-    network = Network(*(word in subset for word in OF_NETWORK))
+    network = Network(*(word in subset for word in NETWORK_FAULTS))
     active_faults = tuple(
         fault for fault in faults if str(fault) in subset and fault.kind not in _find_excluded_faults(row, options)
     )

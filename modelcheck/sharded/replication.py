@@ -35,10 +35,10 @@ class ReplicaMap:
     """
 
     def __init__(
-        self, team: WorkerPool, task: Callable[[int], Task], journal: Journal | None, tick: Callable[[], None]
+        self, pool: WorkerPool, task: Callable[[int], Task], journal: Journal | None, tick: Callable[[], None]
     ) -> None:
-        self._team, self._task, self._journal, self._tick = team, task, journal, tick
-        self._workers = range(len(team.places))
+        self._pool, self._task, self._journal, self._tick = pool, task, journal, tick
+        self._workers = range(len(pool.places))
         self._shares: list[list[int]] = []
         """For each level, the number of states that each worker owns."""
         self._empty_workers = set(self._workers)
@@ -48,10 +48,10 @@ class ReplicaMap:
         self._chunk_size = 1
 
     def _call(self, worker: int, method: str, *arguments: object) -> Promise:
-        return self._team.call(worker, method, *arguments)[0]
+        return self._pool.call(worker, method, *arguments)[0]
 
     def _wait(self, promises: Iterable[Promise]) -> list[Any]:
-        return self._team.results(list(promises), self._tick)
+        return self._pool.results(list(promises), self._tick)
 
     def lose(self, lost: set[int]) -> None:
         """Record that these workers were replaced by empty ones."""
@@ -112,7 +112,7 @@ class ReplicaMap:
         """Replicate the shards whose replica is missing or is not on the preferred worker."""
         wanted = {
             owner: holder
-            for owner, holder in assign_replicas(self._team.places).items()
+            for owner, holder in assign_replicas(self._pool.places).items()
             if self._keepers.get(owner) != holder
         }
         self._wait(self._call(holder, "forget", owner) for owner, holder in wanted.items())

@@ -18,7 +18,7 @@ import msgspec
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status
 from oneleader.modelcheck.base.signals import intercept_interrupts
-from oneleader.modelcheck.native.checkpoint import WENT_ON, CheckpointError, get_checkpoint_path
+from oneleader.modelcheck.native.checkpoint import RESUMED_REMARK, CheckpointError, get_checkpoint_path
 from oneleader.modelcheck.native.engine import Explorer, Words
 from oneleader.modelcheck.native.shard import ShardStatistics
 from oneleader.modelcheck.sharded.journal import Journal
@@ -41,7 +41,7 @@ MAX_WORKER_FAILURES = 5
 class Distribution:
     """The workers of a search and the directory for their files. If `folder` is None, each worker chooses its own."""
 
-    team: WorkerPool
+    pool: WorkerPool
     folder: Path | None = None
 
 
@@ -78,7 +78,7 @@ class ShardedSearch:
         self._limits = limits
         self._run = limits.run
         self._distribution = distribution
-        self._team = distribution.team
+        self._pool = distribution.pool
         self._checkpoint_seconds = every
         self.resume_remarks: tuple[str, ...] = ()
         self._remarks: tuple[str, ...] = ()
@@ -88,7 +88,7 @@ class ShardedSearch:
         self._next: list[ShardStatistics] = []
         """Each worker's results for the level in progress."""
         self._journal = None if directory is None else self._open_journal(directory)
-        self._replicas = ReplicaMap(self._team, self._task, self._journal, self._tick)
+        self._replicas = ReplicaMap(self._pool, self._task, self._journal, self._tick)
         self._is_cancelled = self._is_repaired = False
         self._began = self._last_checkpoint = self._last_report = time.monotonic()
         self._watch: Callable[[Progress], None] | None = None
@@ -104,7 +104,7 @@ class ShardedSearch:
         try:
             if (note := journal.read_last_note()) is not None:
                 self._totals = msgspec.json.decode(note, type=Totals)
-                self.resume_remarks = (f"{WENT_ON} {len(self._totals.levels) - 1}",)
+                self.resume_remarks = (f"{RESUMED_REMARK} {len(self._totals.levels) - 1}",)
         except CheckpointError:
             journal.close()
             raise
@@ -115,12 +115,12 @@ class ShardedSearch:
 
     def __exit__(self, *_: object) -> None:
         with intercept_interrupts(lambda: None):
-            self._team.dismiss()
+            self._pool.dismiss()
             if self._journal is not None:
                 self._journal.close()
 
     def _task(self, worker: int) -> Task:
-        places, text = self._team.places, self.explorer.emitted.text
+        places, text = self._pool.places, self.explorer.emitted.text
         sharers = sum(place.machine == places[worker].machine for place in places)
         threads, memory = places[worker].threads, self._limits.memory_bytes
         return Task(text, worker, len(places), threads, memory, sharers, self._distribution.folder)
@@ -170,7 +170,7 @@ class ShardedSearch:
         while True:
             try:
                 if is_lost:
-                    lost = self._team.replace_lost(self._tick)
+                    lost = self._pool.replace_lost(self._tick)
                     self._replicas.lose(lost)
                     self._lost += len(lost)
                 if not self._is_repaired and not self._replicas.restore_workers(self._totals.levels):
@@ -214,15 +214,15 @@ class ShardedSearch:
 
         The batches from round n are transferred while round n + 1 is computed, and round n + 2 consumes them.
         """
-        workers = range(len(self._team.places))
+        workers = range(len(self._pool.places))
         if len(workers) == 1:
-            while self._collect_rounds(self._team.call(0, "alone"))[0].figures.left:
+            while self._collect_rounds(self._pool.call(0, "alone"))[0].figures.left:
                 pass
             return
         empty_inboxes: list[list[Promise]] = [[] for _ in workers]
 
         def start_round(inboxes: list[list[Promise]]) -> list[list[Promise]]:
-            return [self._team.call(to, "step", *inboxes[to], results=1 + len(workers)) for to in workers]
+            return [self._pool.call(to, "step", *inboxes[to], results=1 + len(workers)) for to in workers]
 
         in_flight = deque(start_round(empty_inboxes) for _ in range(2))
         while True:
@@ -235,13 +235,13 @@ class ShardedSearch:
             if not any(result.figures.left for result in rounds):
                 break
             in_flight.append(start_round(inboxes))
-        finished = [self._team.call(to, "finish", *inboxes[to])[0] for to in workers]
+        finished = [self._pool.call(to, "finish", *inboxes[to])[0] for to in workers]
         for promised in in_flight:  # These rounds had nothing to expand, but their input batches may have been lost.
             self._collect_rounds([outputs[0] for outputs in promised])
         self._collect_rounds(finished)
 
     def _collect_rounds(self, promises: list[Promise]) -> list[Round]:
-        rounds: list[Round] = self._team.results(promises, self._tick)
+        rounds: list[Round] = self._pool.results(promises, self._tick)
         self._next = [result.figures for result in rounds]
         self._memory_bytes = max(self._memory_bytes, sum(part.memory_bytes for part in self._next))
         self._disk_bytes = max(self._disk_bytes, sum(part.disk_bytes for part in self._next))
@@ -260,8 +260,8 @@ class ShardedSearch:
         return (*self._remarks, *self._describe_execution())
 
     def _describe_execution(self) -> Iterator[str]:
-        if self._team.where:
-            yield f"searched by {self._team.where}"
+        if self._pool.where:
+            yield f"searched by {self._pool.where}"
         if self._lost:
             lost = "1 worker was" if self._lost == 1 else f"{self._lost} workers were"
             yield f"{lost} lost and replaced" + (", and the search was restarted" if self._restarts else "")
@@ -289,9 +289,9 @@ class ShardedSearch:
                 self._replicas.add([part.fresh for part in self._next])
                 self._totals = self._totals.add_level(self._next)
             while len(path) <= depth:
-                workers = range(len(self._team.places))
-                requests = [self._team.call(to, "before", depth - len(path), path[-1])[0] for to in workers]
-                path.append(min(state for state in self._team.results(requests, self._tick) if state is not None))
+                workers = range(len(self._pool.places))
+                requests = [self._pool.call(to, "before", depth - len(path), path[-1])[0] for to in workers]
+                path.append(min(state for state in self._pool.results(requests, self._tick) if state is not None))
 
         self._is_cancelled = False
         self._run = self._run.without_deadline()

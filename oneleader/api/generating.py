@@ -13,12 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from oneleader import runtime
-from oneleader.api.errors import (
-    CodeValidationError,
-    InputError,
-    MissingDependencyError,
-    public,
-)
+from oneleader.api.errors import CodeValidationError, InputError, MissingDependencyError, public
 from oneleader.codegen.python.expressions import UnsupportedConstructError
 from oneleader.codegen.python.module import map_python_names
 from oneleader.codegen.python.names import is_reserved

@@ -55,15 +55,15 @@ class FalseClauseError(InputError):
 class ProofResult(Result):
     """The result of `prove`. Its `answer` is `"proved"`, `"violated"` or `"unknown"`."""
 
-    def __init__(self, proof: Proof, wrong: ProofFailure | None, seconds: float, warnings: tuple[str, ...]) -> None:
+    def __init__(self, proof: Proof, failure: ProofFailure | None, seconds: float, warnings: tuple[str, ...]) -> None:
         self.proof = proof
-        self.wrong = wrong
+        self.failure = failure
         self.seconds = seconds
         self.warnings = warnings
 
     @property
     def answer(self) -> str:
-        if self.wrong is not None and self.wrong.is_real:
+        if self.failure is not None and self.failure.is_real:
             return VIOLATED
         return PROVED if self.proof.proved else UNKNOWN
 
@@ -74,9 +74,9 @@ class ProofResult(Result):
     @property
     def counterexample(self) -> Counterexample | None:
         """A run that violates a property, if the answer is `"violated"` and the violation has a run."""
-        if self.wrong is None or not self.wrong.is_real or self.wrong.trace is None:
+        if self.failure is None or not self.failure.is_real or self.failure.trace is None:
             return None
-        return Counterexample(self.wrong.trace)
+        return Counterexample(self.failure.trace)
 
     @property
     def not_decided(self) -> list[str]:
@@ -113,18 +113,18 @@ class ProofResult(Result):
         save_certificate(self.proof, directory, __version__, run, CertificateOptions(clauses=keep_cnf))
 
     def to_json(self) -> dict[str, Any]:
-        wrong = self.wrong or ProofFailure(None, "", False)
-        suggested = [clause.text for clause in wrong.suggestion.clauses] if wrong.suggestion else []
-        return proof_to_json(self.proof, wrong.is_real, wrong.reason, wrong.trace, self.seconds, suggested)
+        failure = self.failure or ProofFailure(None, "", False)
+        suggested = [clause.text for clause in failure.suggestion.clauses] if failure.suggestion else []
+        return proof_to_json(self.proof, failure.is_real, failure.reason, failure.trace, self.seconds, suggested)
 
     def to_text(self) -> str:
-        trace = None if self.wrong is None else self.wrong.trace
+        trace = None if self.failure is None else self.failure.trace
         chart = "" if trace is None else Counterexample(trace).to_text() + "\n"
         return chart + "".join(f"{line}\n" for line in self.summarize())
 
     def summarize(self, *, verbose: bool = False) -> list[str]:
         """Return the lines of the report without the chart."""
-        return list(describe_proof(self.proof, self.wrong, self.seconds, self.warnings, verbose=verbose))
+        return list(describe_proof(self.proof, self.failure, self.seconds, self.warnings, verbose=verbose))
 
 
 @public
@@ -235,8 +235,8 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
     began = time.monotonic()
     task = ProofTask(protocol, extended, plan.options.start_clock(), plan.use_stored, on_safety)
     try:
-        proof, wrong = prove_or_refute(task, run)
-        if wrong is None or not wrong.is_real:
+        proof, failure = prove_or_refute(task, run)
+        if failure is None or not failure.is_real:
             run.check()
             proof = replace(proof, guarantees=prove_guarantees(protocol))
     except UnprovableError as problem:
@@ -247,14 +247,14 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
     proof = replace(proof, original=protocol, beside=tuple(replace(part, original=protocol) for part in proof.beside))
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
-    if wrong is None or not wrong.is_real:
+    if failure is None or not failure.is_real:
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
-    result = ProofResult(proof, wrong, time.monotonic() - began, warnings)
+    result = ProofResult(proof, failure, time.monotonic() - began, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
         raise FalseClauseError(result.counterexample, str(clauses))
-    if wrong is not None and wrong.trace is None and wrong.violated and given.issuperset(wrong.violated):
-        message = f"`{wrong.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
+    if failure is not None and failure.trace is None and failure.violated and given.issuperset(failure.violated):
+        message = f"`{failure.violated[0]}` in {clauses} is false in a reachable state; correct or remove it"
         raise InputError(message, "clauses")
     return result
 

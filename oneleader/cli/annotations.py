@@ -49,7 +49,9 @@ def annotate_proof(protocol: Protocol, result: ProofResult) -> None:
     """Annotate a proof that failed."""
     if not result:
         trace = result.counterexample.trace if result.counterexample else None
-        message = result.wrong.reason if result.wrong is not None else f"not proved: {', '.join(result.not_decided)}"
+        message = (
+            result.failure.reason if result.failure is not None else f"not proved: {', '.join(result.not_decided)}"
+        )
         _annotate("error", protocol.source, _locate(protocol, trace, None), f"prove: {result.answer}", message)
 
 

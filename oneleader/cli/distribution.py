@@ -73,8 +73,8 @@ def open_distribution(
     if request.disk is not None and request.on in (None, LOCAL):
         _validate_spill_directory(request.disk, on_remark)
     if request.on is None:
-        with LocalPool(threads) as local_team:
-            yield Distribution(local_team, directory)
+        with LocalPool(threads) as local_pool:
+            yield Distribution(local_pool, directory)
         return
     run.report("starting Ray" if request.on == LOCAL else "connecting to Ray")
     workers = request.workers or (LOCAL_WORKERS if request.on == LOCAL else None)

@@ -36,7 +36,7 @@ from oneleader.modelcheck.proof.verdict_json import VIOLATED
 
 
 def run(request: ProveOptions) -> None:
-    """Prove each spec, or show why it is wrong or what the proof lacks."""
+    """Prove each spec, or show why it is failure or what the proof lacks."""
     single_only = {
         "--out": request.out,
         "--invariant": request.invariant,
@@ -99,8 +99,8 @@ def _print(result: ProofResult, request: ProveOptions) -> None:
             print_note(warning)
         return
     with handle_output_errors():
-        if result.wrong is not None and result.wrong.trace is not None:
-            show_trace(result.wrong.trace, CHART)
+        if result.failure is not None and result.failure.trace is not None:
+            show_trace(result.failure.trace, CHART)
             print()
     print_verdict(result.summarize(verbose=request.verbose))
 

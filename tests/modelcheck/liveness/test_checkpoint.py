@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.check import CheckpointSettings, check_liveness
 from oneleader.modelcheck.liveness.checkpoint import checkpoint_graphs
 from oneleader.modelcheck.liveness.packed_graph import Graph, compute_liveness_reductions
-from oneleader.modelcheck.search.answers import with_futures
+from oneleader.modelcheck.search.answers import add_liveness_answers
 from oneleader.modelcheck.search.verdict import Answer
 from tests.compiler import needs_compiler
 from tests.modelcheck.liveness.checkpoint_support import TRIES
@@ -30,10 +30,12 @@ def test_each_resume_makes_progress(name: str, harm: str, tmp_path: Path) -> Non
     (whole,) = check_liveness(of, Limits(), ALL, native=True)
     sizes: list[int] = []
     said: list[str] = []
-    keeping = CheckpointSettings(tmp_path, said.append)
+    checkpoints = CheckpointSettings(tmp_path, said.append)
     while True:
         # So little time that it ends wherever it looks at the clock.
-        (found,) = check_liveness(of, Limits(seconds=1e-9 if len(sizes) < 4 else 0), ALL, native=True, keeping=keeping)
+        (found,) = check_liveness(
+            of, Limits(seconds=1e-9 if len(sizes) < 4 else 0), ALL, native=True, checkpoints=checkpoints
+        )
         if found.stopped is None:
             break
         assert found.stopped is Status.TIME
@@ -56,11 +58,11 @@ def test_failure_to_save_latest_progress_is_reported(folder: str, why: str, tmp_
     of = replace(model(RAFT, "4 nodes, term <= 2"), only=frozenset({"a_leader_emerges"}))
     (whole,) = check_liveness(of, Limits(), ALL, native=True)  # it is compiled, too, while files may be large
     said: list[str] = []
-    keeping, before = CheckpointSettings(tmp_path / folder, said.append), resource.getrlimit(resource.RLIMIT_FSIZE)
+    checkpoints, before = CheckpointSettings(tmp_path / folder, said.append), resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (1000, before[1]))
     try:
-        (early,) = check_liveness(of, Limits(seconds=1e-9), ALL, native=True, keeping=keeping)
-        (found,) = check_liveness(of, Limits(), ALL, native=True, keeping=keeping)
+        (early,) = check_liveness(of, Limits(seconds=1e-9), ALL, native=True, checkpoints=checkpoints)
+        (found,) = check_liveness(of, Limits(), ALL, native=True, checkpoints=checkpoints)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
     assert early.stopped is Status.TIME and replace(found, seconds=0) == replace(whole, seconds=0)
@@ -71,8 +73,8 @@ def test_failure_to_save_latest_progress_is_reported(folder: str, why: str, tmp_
 def test_checkpointed_reductions_ignore_time_limit(tmp_path: Path) -> None:
     of, hurried = model(RAFT, "3 nodes, term <= 2"), Limits(seconds=1e-9)
     assert compute_liveness_reductions(of, ALL, hurried).left_out
-    with checkpoint_graphs(tmp_path / "tape", hurried.seconds, pytest.fail):
-        assert not compute_liveness_reductions(of, ALL, hurried).left_out
+    with checkpoint_graphs(tmp_path / "tape", hurried, pytest.fail) as taped:
+        assert not compute_liveness_reductions(of, ALL, taped).left_out
 
 
 GRID = """
@@ -107,10 +109,10 @@ def test_states_after_dead_end_are_counted_despite_time_limit(monkeypatch: pytes
 
 
 def test_limit_in_follow_up_search_is_reported_and_resumable(tmp_path: Path) -> None:
-    of, keeping = model(TRIES, "1 client, tries <= 12"), CheckpointSettings(tmp_path, lambda _: None)
-    (found,) = check_liveness(of, Limits(memory_bytes=200_000), ALL, native=True, keeping=keeping)
-    _, reason = with_futures((found,), Answer.HOLDS, "", is_spread=False)
+    of, checkpoints = model(TRIES, "1 client, tries <= 12"), CheckpointSettings(tmp_path, lambda _: None)
+    (found,) = check_liveness(of, Limits(memory_bytes=200_000), ALL, native=True, checkpoints=checkpoints)
+    _, reason = add_liveness_answers((found,), Answer.HOLDS, "", is_distributed=False)
     assert reason.endswith("(tries <= 18); with higher bounds, the memory limit was reached")
     assert list(tmp_path.iterdir())
-    (found,) = check_liveness(of, Limits(), ALL, native=True, keeping=keeping)
+    (found,) = check_liveness(of, Limits(), ALL, native=True, checkpoints=checkpoints)
     assert found.holds and not list(tmp_path.iterdir())

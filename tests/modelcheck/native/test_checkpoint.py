@@ -44,8 +44,8 @@ def test_search_resumes_mid_level(explorer: Explorer, tmp_path: Path) -> None:
 def test_checkpoint_is_written_during_search(explorer: Explorer, tmp_path: Path) -> None:
     assert kept(explorer, tmp_path, Limits(), every=0).status is Status.EXHAUSTED
     with CheckpointedSearch(explorer, Limits(), tmp_path) as search:
-        assert search.went_on_from is not None
-        assert search.went_on_from.depth == whole(explorer).depth
+        assert search.resumed_from is not None
+        assert search.resumed_from.depth == whole(explorer).depth
         assert figures(search.run()) == figures(whole(explorer))
 
 

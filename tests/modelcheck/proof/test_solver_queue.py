@@ -21,7 +21,7 @@ def test_worker_with_different_z3_version_is_rejected(monkeypatch: pytest.Monkey
 
         monkeypatch.setattr(solver_queue, "submit_to_cluster", elsewhere)
         with pytest.raises(ClusterError, match=r"a machine in the cluster has z3 1\.0"):
-            solver_queue.SolverQueue(Z3Pool(pool, RunContext(is_on_cluster=True)), 1.0)("(check-sat)").result()
+            solver_queue.SolverQueue(Z3Pool(pool, RunContext(is_on_cluster=True)), 1.0).submit("(check-sat)").result()
 
 
 def test_script_in_a_reused_context_inherits_nothing() -> None:
@@ -31,5 +31,5 @@ def test_script_in_a_reused_context_inherits_nothing() -> None:
     scripts = [contradiction, contradiction, satisfiable, contradiction, "(assert b)(check-sat)", contradiction]
     with ThreadPoolExecutor(1) as pool:
         ask = solver_queue.SolverQueue(Z3Pool(pool, DEFAULT_RUN), 600.0)
-        answers = [ask(text, reuses_context=True).result()[0][0][0] for text in scripts]
+        answers = [ask.submit(text, reuses_context=True).result()[0][0][0] for text in scripts]
     assert [answer.split()[0] for answer in answers] == ["unsat", "unsat", "sat", "unsat", "(error", "unsat"]

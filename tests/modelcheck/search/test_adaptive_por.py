@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, PARTIAL_ORDER, SYMMETR
 from oneleader.modelcheck.base.outcome import Limits, Progress, Status
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.engine import NativeSearch
-from oneleader.modelcheck.search.adaptive_por import GIVEN_UP, ReducingSearch
+from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.engines import Choice
 from oneleader.modelcheck.search.verdict import Answer, Result
@@ -110,7 +110,7 @@ reachable apart: exists a, b, c in node: a.count + b.count + c.count == 100
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "states", "remarks"), [("near", 1, ()), ("low", 46**3, (GIVEN_UP,))])
+@pytest.mark.parametrize(("name", "states", "remarks"), [("near", 1, ()), ("low", 46**3, (ABANDONED_REMARK,))])
 def test_por_is_abandoned_if_a_state_expands_too_far(name: str, states: int, remarks: tuple[str, ...]) -> None:
     found = explore(replace(models.model(COUNTERS, (3,)), only=frozenset({name})), EARLY)
     assert (found.answer, found.outcome.states, found.remarks) == (Answer.HOLDS, states, remarks)

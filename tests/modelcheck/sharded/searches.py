@@ -68,7 +68,7 @@ class Mortal(LocalPool):
 
     def call(self, worker: int, method: str, *arguments: object, results: int = 1) -> list[Promise]:
         for lost in self._fate(len(self.calls), method):
-            self._hands[lost].submit(self.workers[lost].close)
+            self._executors[lost].submit(self.workers[lost].close)
             gone: Any = Gone()
             self.workers[lost] = gone
         self.calls.append(method)

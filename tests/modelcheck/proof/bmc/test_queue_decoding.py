@@ -22,5 +22,5 @@ safety someone_spoke: has_heard implies exists n in node: n.has_sent
 def test_message_is_decoded_at_any_position(monkeypatch):
     monkeypatch.setattr(counterexample, "MAX_CANDIDATE_NUMBERS", 0)
     monkeypatch.setattr(counterexamples, "_find_violation", lambda *_: None)
-    (delivery,) = api.prove(api.parse(SPEC), sizes=[2], search=False).wrong.trace.steps
+    (delivery,) = api.prove(api.parse(SPEC), sizes=[2], search=False).failure.trace.steps
     assert delivery.step.packet.message == "ping"

@@ -50,8 +50,8 @@ def proof_of(text: str, clauses: str = "") -> Proof:
 def test_failed_search_names_the_step_and_suggests_the_missing_clause() -> None:
     result = api.prove(api.parse(FIVE), sizes=[3, "any"])
     assert result.answer == "unknown"
-    assert result.wrong.gap.broken == "never_all"
-    assert result.wrong.gap.step.startswith("action see")
+    assert result.failure.gap.broken == "never_all"
+    assert result.failure.gap.step.startswith("action see")
     (clause,) = result.to_json()["suggested_clauses"]
     assert proof_of(FIVE, clause).proved
 
@@ -68,6 +68,6 @@ def test_suggested_clause_leads_to_the_next_missing_clause() -> None:
     )
     for step in ("action see", "action prepare"):
         result = api.prove(api.parse(text), sizes=[3])
-        assert result.wrong.gap.step.startswith(step)
+        assert result.failure.gap.step.startswith(step)
         text += "".join(result.to_json()["suggested_clauses"])
     assert proof_of(text).proved
