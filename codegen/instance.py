@@ -120,16 +120,16 @@ def list_enumerations(protocol: Protocol) -> tuple[types.EnumType, ...]:
     return tuple(enums.values())
 
 
-def enumeration_owner(protocol: Protocol, of: types.EnumType) -> str:
+def enumeration_owner(protocol: Protocol, type_: types.EnumType) -> str:
     """Return the name of an enumeration or, if it is anonymous, of the first variable or parameter that uses it."""
-    if of.name:
-        return of.name
+    if type_.name:
+        return type_.name
     places = [(variable.name, variable.type) for kind in protocol.kinds for variable in kind.variables]
     places += [parameter for message in protocol.messages for parameter in message.parameters]
     for name, place in places:
         inner = place.value if isinstance(place, types.MapType) else place
         inner = inner.of if isinstance(inner, types.OptionType) else inner
-        if isinstance(inner, types.EnumType) and inner.values == of.values:
+        if isinstance(inner, types.EnumType) and inner.values == type_.values:
             return name
     return "choice"
 
@@ -203,9 +203,9 @@ class Names:
         self._outer = outer
         self._inside: set[str] = set()
 
-    def allocate(self, wanted: str) -> str:
-        """Allocate a valid identifier based on `wanted`, with a numeric suffix if that name is taken."""
-        base = "".join(c if c.isascii() and (c.isalnum() or c == "_") else "_" for c in wanted)
+    def allocate(self, base_name: str) -> str:
+        """Allocate a valid identifier based on `base_name`, with a numeric suffix if that name is taken."""
+        base = "".join(c if c.isascii() and (c.isalnum() or c == "_") else "_" for c in base_name)
         base = base if base[:1].isalpha() else f"x_{base}"
         name, number = base, 1
         while self._is_taken(name.lower()) or name.lower() in self._inside:

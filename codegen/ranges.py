@@ -31,7 +31,7 @@ class Ranges:
     """The result of the interval analysis.
 
     Attributes:
-        kept: The values of each variable between steps.
+        between_steps: The values of each variable between steps.
         stored: The values of each variable at any moment.
         sent: The values of each message argument before its range is checked.
         arriving: The values of each argument of a message in flight.
@@ -41,7 +41,7 @@ class Ranges:
     """
 
     instance: Instance
-    kept: dict[tuple[str, str], Interval] = field(default_factory=dict)
+    between_steps: dict[tuple[str, str], Interval] = field(default_factory=dict)
     stored: dict[tuple[str, str], Interval] = field(default_factory=dict)
     sent: dict[tuple[str, int], Interval] = field(default_factory=dict)
     arriving: dict[tuple[str, int], Interval] = field(default_factory=dict)
@@ -67,22 +67,28 @@ def infer_ranges(instance: Instance) -> Ranges:
         )
     for kind in protocol.kinds:
         for variable in kind.variables:
-            of = find_numeric_type(variable.type)
-            if of is not None:
-                cap = hull(_get_declared_range(of, instance.caps.variables.get((kind.name, variable.name), 0)), (0, 0))
-                cap = _get_declared_range(of, cap[1])
-                result.kept[kind.name, variable.name] = hull(cap, initial[kind.name][variable.name])
-                _widen(result.stored, (kind.name, variable.name), result.kept[kind.name, variable.name])
+            type_ = find_numeric_type(variable.type)
+            if type_ is not None:
+                cap = hull(
+                    _get_declared_range(type_, instance.caps.variables.get((kind.name, variable.name), 0)), (0, 0)
+                )
+                cap = _get_declared_range(type_, cap[1])
+                result.between_steps[kind.name, variable.name] = hull(cap, initial[kind.name][variable.name])
+                _widen(result.stored, (kind.name, variable.name), result.between_steps[kind.name, variable.name])
     for message in protocol.messages:
         for position, (_, kind_of_number) in enumerate(message.parameters):
-            of = find_numeric_type(kind_of_number)
-            if of is not None:
-                cap = _get_declared_range(of, instance.caps.arguments.get((message.name, position), 0))
+            type_ = find_numeric_type(kind_of_number)
+            if type_ is not None:
+                cap = _get_declared_range(type_, instance.caps.arguments.get((message.name, position), 0))
                 # Initialization runs even if it exceeds a bound, so its messages are in flight.
                 initially_sent = result.sent.get((message.name, position), cap)
-                result.arriving[message.name, position] = hull(cap, _clip(initially_sent, of))
+                result.arriving[message.name, position] = hull(cap, _clip(initially_sent, type_))
     for kind in protocol.kinds:
-        kept = {v.name: result.kept[kind.name, v.name] for v in kind.variables if (kind.name, v.name) in result.kept}
+        kept = {
+            v.name: result.between_steps[kind.name, v.name]
+            for v in kind.variables
+            if (kind.name, v.name) in result.between_steps
+        }
         _run_handlers((h for h in protocol.handlers if h.kind == kind.name), kept, result)
     _analyze_properties(result)
     for interval in (
@@ -138,9 +144,9 @@ def _run_handlers(handlers: Iterable[ir.Handler], before: Environment, result: R
                         _widen(result.locals, parameter.identity, result.arriving[message, position])
             case ir.OnInput(_, parameters):
                 for parameter in parameters:
-                    of = find_numeric_type(parameter.type)
-                    if isinstance(of, IntType):
-                        _widen(result.locals, parameter.identity, (of.low, of.high))
+                    type_ = find_numeric_type(parameter.type)
+                    if isinstance(type_, IntType):
+                        _widen(result.locals, parameter.identity, (type_.low, type_.high))
             case ir.OnStart() | ir.OnTimeout() | ir.OnAction():
                 pass
             case _:
@@ -188,11 +194,11 @@ def _run_statements(
                 procedure = protocol.procedure(statement.procedure)
                 for parameter, argument in zip(procedure.parameters, statement.arguments, strict=True):
                     _record_numbers(argument, kind, environment, result)
-                    of = find_numeric_type(parameter.type)
-                    if of is not None:
+                    type_ = find_numeric_type(parameter.type)
+                    if type_ is not None:
                         value_range = _evaluate(argument, kind, environment, result)
                         _widen(result.passed, (procedure.name, parameter.identity), value_range)
-                        _widen(result.locals, parameter.identity, _clip(value_range, of))
+                        _widen(result.locals, parameter.identity, _clip(value_range, type_))
                 environment = _run_statements(procedure.body, kind, environment, result)
             case ir.Send() | ir.Broadcast():
                 for position, argument in enumerate(statement.arguments):
@@ -233,31 +239,31 @@ class _IntervalContext:
 
     kind: str
     environment: Environment
-    found: Ranges
+    ranges: Ranges
 
     def local(self, local: ir.Local) -> Interval:
-        return self.found.locals.get(local.identity, ZERO_INTERVAL)
+        return self.ranges.locals.get(local.identity, ZERO_INTERVAL)
 
     def variable(self, read: ir.Read) -> Interval:
         owner = kind_of(read.process.type)
         if owner == self.kind and read.variable in self.environment:
             return self.environment[read.variable]
-        return self.found.kept.get((owner, read.variable), ZERO_INTERVAL)
+        return self.ranges.between_steps.get((owner, read.variable), ZERO_INTERVAL)
 
     def call_interval(self, definition: ir.Apply) -> Interval:
-        return interval_of(inline_definitions(definition, self.found.instance.protocol), self)
+        return interval_of(inline_definitions(definition, self.ranges.instance.protocol), self)
 
-    def max_size(self, of: ir.Size) -> int:
-        return self.found.instance.size(kind_of(of.set.type))
+    def max_size(self, size: ir.Size) -> int:
+        return self.ranges.instance.size(kind_of(size.set.type))
 
 
 def _evaluate(expression: ir.Expression, kind: str, environment: Environment, result: Ranges) -> Interval:
     return interval_of(expression, _IntervalContext(kind, environment, result))
 
 
-def exceeds_type(interval: Interval, of: Numeric | None) -> bool:
+def exceeds_type(interval: Interval, type_: Numeric | None) -> bool:
     """Return whether the interval contains a number outside the type."""
-    match of:
+    match type_:
         case IntType(low, high):
             return interval[0] < low or interval[1] > high
         case NatType():
@@ -265,16 +271,16 @@ def exceeds_type(interval: Interval, of: Numeric | None) -> bool:
         case NumberType() | None:
             return False
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def _get_declared_range(of: Type, cap: int) -> Interval:
-    return (of.low, of.high) if isinstance(of, IntType) else (0, cap)
+def _get_declared_range(type_: Type, cap: int) -> Interval:
+    return (type_.low, type_.high) if isinstance(type_, IntType) else (0, cap)
 
 
-def _clip(interval: Interval, of: Numeric | None) -> Interval:
+def _clip(interval: Interval, type_: Numeric | None) -> Interval:
     """Restrict an interval to the values that pass the type's range check."""
-    match of:
+    match type_:
         case IntType(low, high):
             return min(max(interval[0], low), high), max(min(interval[1], high), low)
         case NatType():
@@ -282,7 +288,7 @@ def _clip(interval: Interval, of: Numeric | None) -> Interval:
         case NumberType() | None:
             return interval
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _join_environments(environments: list[Environment]) -> Environment:

@@ -16,49 +16,49 @@ from oneleader.spec.types import MapType
 
 
 def check_assignment(
-    tree: syntax.AssignStatement, place: Context, names: Names
+    tree: syntax.AssignStatement, context: Context, names: Names
 ) -> tuple[tuple[Statement, ...], Context]:
     """Type-check an assignment and return its translation and the scope that follows it.
 
     Raise `AlreadyReportedError` on error.
     """
-    assert place.kind is not None
+    assert context.kind is not None
     target = tree.target
-    shape = names.shapes.get(place.kind, {}).get(target.text) if target.text not in place.locals else None
+    shape = names.shapes.get(context.kind, {}).get(target.text) if target.text not in context.locals else None
     if shape is None:
-        return (_check_simple_assignment(tree, place, names),), place
+        return (_check_simple_assignment(tree, context, names),), context
     if shape.keys is not None:
-        return _assign_integer_map(tree, shape, shape.keys, place, names)
+        return _assign_integer_map(tree, shape, shape.keys, context, names)
     if tree.key is not None:
         if shape.entry is None:
             raise names.report("E0304", f"`{target}` has type `{shape}`", target.span, "expected a map before `[`")
         shape = shape.entry
-    elif shape.entry is not None and infer_shape(tree.value, place, names) != shape:
+    elif shape.entry is not None and infer_shape(tree.value, context, names) != shape:
         shape = shape.entry
-    return _sequence_assignments(_assign_all_parts(tree, shape, place, names), place, names)
+    return _sequence_assignments(_assign_all_parts(tree, shape, context, names), context, names)
 
 
 def _assign_integer_map(
-    tree: syntax.AssignStatement, shape: CompoundType, keys: range, place: Context, names: Names
+    tree: syntax.AssignStatement, shape: CompoundType, keys: range, context: Context, names: Names
 ) -> tuple[tuple[Statement, ...], Context]:
     """Translate an assignment to one entry, or to all entries, of a map with integer keys."""
     key, value = tree.key, tree.value
     if key is None:
-        if infer_shape(value, place, names) is not None:
-            return _sequence_assignments(_assign_all_parts(tree, shape, place, names), place, names)
+        if infer_shape(value, context, names) is not None:
+            return _sequence_assignments(_assign_all_parts(tree, shape, context, names), context, names)
         return _sequence_assignments(
             [
-                _check_simple_assignment(_make_part_assignment(tree, name, value), place, names)
+                _check_simple_assignment(_make_part_assignment(tree, name, value), context, names)
                 for name, _ in shape.fields
             ],
-            place,
+            context,
             names,
         )
     whole = replace(tree, key=None)
-    if (position := find_literal_key(key, keys, place, names)) is not None:
+    if (position := find_literal_key(key, keys, context, names)) is not None:
         return (
-            _check_simple_assignment(_make_part_assignment(whole, str(keys[position]), value), place, names),
-        ), place
+            _check_simple_assignment(_make_part_assignment(whole, str(keys[position]), value), context, names),
+        ), context
     assigned = []
     for number in keys:
         name = part_name(tree.target.text, str(number))
@@ -67,11 +67,11 @@ def _assign_integer_map(
         assigned.append(
             _check_simple_assignment(
                 _make_part_assignment(whole, str(number), syntax.IfThenElse(is_selected, value, current, value.span)),
-                place,
+                context,
                 names,
             )
         )
-    return _sequence_assignments(assigned, place, names)
+    return _sequence_assignments(assigned, context, names)
 
 
 def _make_part_assignment(tree: syntax.AssignStatement, part: str, value: syntax.Expression) -> syntax.AssignStatement:
@@ -79,16 +79,18 @@ def _make_part_assignment(tree: syntax.AssignStatement, part: str, value: syntax
     return syntax.AssignStatement(target, tree.key, value, tree.span)
 
 
-def _assign_all_parts(tree: syntax.AssignStatement, shape: CompoundType, place: Context, names: Names) -> list[Assign]:
-    values = extract_parts(tree.value, shape, place, names)
+def _assign_all_parts(
+    tree: syntax.AssignStatement, shape: CompoundType, context: Context, names: Names
+) -> list[Assign]:
+    values = extract_parts(tree.value, shape, context, names)
     return [
-        _check_simple_assignment(_make_part_assignment(tree, name, value), place, names)
+        _check_simple_assignment(_make_part_assignment(tree, name, value), context, names)
         for (name, _), value in zip(shape.fields, values, strict=True)
     ]
 
 
 def _sequence_assignments(
-    assigned: list[Assign], place: Context, names: Names
+    assigned: list[Assign], context: Context, names: Names
 ) -> tuple[tuple[Statement, ...], Context]:
     """Turn simultaneous assignments into an equivalent sequence.
 
@@ -103,23 +105,23 @@ def _sequence_assignments(
             isinstance(node, Read) and node.variable in changed for node in walk_with_definitions(later.value, names)
         ):
             name = f"next_{later.variable}"
-            while name in place.locals:
+            while name in context.locals:
                 name += "_"
             local = names.create_local(Word(name, later.span), later.value.type)
-            place = place.with_local(local)
+            context = context.with_local(local)
             temporaries.append(Let(local, later.value, later.span))
             assigned[position] = Assign(later.variable, later.key, local, later.span)
-    return (*temporaries, *assigned), place
+    return (*temporaries, *assigned), context
 
 
-def _check_simple_assignment(tree: syntax.AssignStatement, place: Context, names: Names) -> Assign:
-    assert place.kind is not None
+def _check_simple_assignment(tree: syntax.AssignStatement, context: Context, names: Names) -> Assign:
+    assert context.kind is not None
     word = tree.target
-    variables = {v.name: v for v in names.kinds[place.kind].variables}
+    variables = {v.name: v for v in names.kinds[context.kind].variables}
     if word.text not in variables:
         if word.text in names.broken:
             raise AlreadyReportedError()
-        if word.text in place.locals:
+        if word.text in context.locals:
             raise names.report(
                 "E0312",
                 f"`{word}` is not a variable",
@@ -127,7 +129,7 @@ def _check_simple_assignment(tree: syntax.AssignStatement, place: Context, names
                 "cannot be assigned",
                 "parameters and `let` bindings are immutable; use another `let` or a process variable",
             )
-        if any(timer.name == word.text for timer in names.kinds[place.kind].timers):
+        if any(timer.name == word.text for timer in names.kinds[context.kind].timers):
             raise names.report(
                 "E0305",
                 f"`{word}` is a timer and cannot be assigned",
@@ -135,18 +137,18 @@ def _check_simple_assignment(tree: syntax.AssignStatement, place: Context, names
                 "here",
                 f"use `reset {word}` or `stop {word}`",
             )
-        raise names.report_undeclared("E0201", "variable", word, variables, place.kind)
+        raise names.report_undeclared("E0201", "variable", word, variables, context.kind)
     variable = variables[word.text]
     if variable.given is not None:
         hint = "`given` declares a constant; use a variable for a value that changes"
         raise names.report("E0318", f"`{word}` is a constant", word.span, "cannot be assigned", hint)
     if tree.key is None:
         if isinstance(variable.type, MapType):
-            value = check_expression(tree.value, place, names, variable.type.value)
+            value = check_expression(tree.value, context, names, variable.type.value)
             if value.type != variable.type:
-                value = check_value(tree.value, variable.type.value, place, names)
+                value = check_value(tree.value, variable.type.value, context, names)
             return Assign(variable.name, None, value, tree.span)
-        return Assign(variable.name, None, check_value(tree.value, variable.type, place, names), tree.span)
+        return Assign(variable.name, None, check_value(tree.value, variable.type, context, names), tree.span)
     if not isinstance(variable.type, MapType):
         hint = type_advice.advise_on_indexed_variable(word.text, tree.key, variable.type)
         raise names.report(
@@ -156,8 +158,8 @@ def _check_simple_assignment(tree: syntax.AssignStatement, place: Context, names
     key = tree.key
     checked_key, value = run_all_checks(
         [
-            lambda: check_value(key, map_type.key, place, names),
-            lambda: check_value(tree.value, map_type.value, place, names),
+            lambda: check_value(key, map_type.key, context, names),
+            lambda: check_value(tree.value, map_type.value, context, names),
         ]
     )
     return Assign(variable.name, checked_key, value, tree.span)

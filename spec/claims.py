@@ -27,9 +27,9 @@ from oneleader.spec.types import NatType, OptionType, ProcessType, SetType, is_n
 def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
     """Type-check a `leader` declaration. Raise `AlreadyReportedError` if it is invalid."""
     kind = names.resolve_optional_kind(item.kind, item.condition.span, "`leader` declaration")
-    place = Context(kind, {})
-    condition = check_condition(item.condition, place, names)
-    token = _check_token(item.token, place.narrow(find_narrowed_options(condition, True)), names)
+    context = Context(kind, {})
+    condition = check_condition(item.condition, context, names)
+    token = _check_token(item.token, context.narrow(find_narrowed_options(condition, True)), names)
     reject_unbound_options(names)
     elected_by = None
     if item.elected_by is not None:
@@ -67,18 +67,18 @@ def check_leader(item: syntax.LeaderItem, names: Names) -> ir.Leader:
     return ir.Leader(kind, condition, token, elected_by, confirmed, item.span, until)
 
 
-def _check_token(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
+def _check_token(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check a fencing token: a `nat`, or a pair of a `nat` and a process, which is encoded as one number."""
     span = tree.span
-    pair = split_pair(tree, place, names)
+    pair = split_pair(tree, context, names)
     if pair is None:
-        token = check_expression(tree, place, names)
+        token = check_expression(tree, context, names)
         if not isinstance(token.type, NatType):
             help = "a fencing token is a number that increases with each new leader"
             help = "a fencing token cannot be negative" if is_number(token.type) else help
             raise names.report("E0304", f"the token has type `{token.type}`", span, "expected `nat`", help)
         return token
-    number, process = (check_expression(component, place, names) for component in pair)
+    number, process = (check_expression(component, context, names) for component in pair)
     if not (isinstance(number.type, NatType) and isinstance(process.type, ProcessType)):
         pair_type = f"`({number.type}, {process.type})`"
         help = (
@@ -100,15 +100,20 @@ def writes_of(item: syntax.WritesItem, names: Names) -> ir.Property:
     variables = {variable.name: variable for variable in names.kinds[kind].variables}
     if item.variable.text not in variables:
         raise names.report_undeclared("E0201", "variable", item.variable, variables, kind)
-    of = variables[item.variable.text].type
-    if not isinstance(of, NatType):
+    type_ = variables[item.variable.text].type
+    if not isinstance(type_, NatType):
         raise names.report(
-            "E0304", f"`{item.variable}` has type `{of}`", item.variable.span, "expected a fencing token of type `nat`"
+            "E0304",
+            f"`{item.variable}` has type `{type_}`",
+            item.variable.span,
+            "expected a fencing token of type `nat`",
         )
-    newest = ir.Read(ir.Self(ProcessType(kind), item.span), item.variable.text, of, item.variable.span)
-    never_decreases = ir.Compare(ir.Comparison.GREATER_EQUAL, ir.Next(newest, of, item.span), newest, item.span)
+    newest = ir.Read(ir.Self(ProcessType(kind), item.span), item.variable.text, type_, item.variable.span)
+    never_decreases = ir.Compare(ir.Comparison.GREATER_EQUAL, ir.Next(newest, type_, item.span), newest, item.span)
     description = "no write with an older token lands after one with a newer token"
-    return ir.Property(ir.PropertyKind.STEP, WRITES_FOLLOW_TOKENS, description, kind, never_decreases, None, item.span)
+    return ir.Property(
+        ir.PropertyKind.STEP, WRITES_FOLLOW_TOKENS, description, kind, never_decreases, then=None, span=item.span
+    )
 
 
 def check_refines(item: syntax.RefinesItem, names: Names) -> ir.Refines:
@@ -136,12 +141,17 @@ def check_property(item: syntax.PropertyItem, names: Names) -> ir.Property:
         )
     kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
     keyword = ir.PropertyKind(item.keyword)
-    whole = keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.REACHABLE)
-    place = Context(kind, {}, others=True, steps=keyword is ir.PropertyKind.STEP, observes=True, network=whole)
-    expression = check_condition(item.body, place, names)
-    then = check_condition(item.then, place, names) if item.then is not None else None
+    is_state_property = keyword in (*ir.IN_EVERY_STATE, ir.PropertyKind.REACHABLE)
+    context = Context(
+        kind, {}, others=True, steps=keyword is ir.PropertyKind.STEP, observes=True, network=is_state_property
+    )
+    expression = check_condition(item.body, context, names)
+    then = check_condition(item.then, context, names) if item.then is not None else None
     uses_self = any(
-        isinstance(part, ir.Self) for whole in (expression, then) if whole for part in walk_expression(whole)
+        isinstance(part, ir.Self)
+        for is_state_property in (expression, then)
+        if is_state_property
+        for part in walk_expression(is_state_property)
     )
     about = kind if uses_self else None
     quorum_of = _resolve_quorum_kind(item.quorum, names) if item.quorum is not None else None

@@ -183,12 +183,12 @@ def _find_counter_uses(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> dict
     definitions = {definition.name: definition for definition in protocol.definitions}
     pending: list[Any] = [claim for claim in protocol.properties if not claim.without & active_faults]
 
-    def record(of: ir.ElapsedTicks, number: int | None) -> None:
-        assert isinstance(of.process.type, ProcessType)
-        place = (of.process.type.kind, of.timer)
+    def record(elapsed_ticks: ir.ElapsedTicks, number: int | None) -> None:
+        assert isinstance(elapsed_ticks.process.type, ProcessType)
+        place = (elapsed_ticks.process.type.kind, elapsed_ticks.timer)
         previous = usages.get(place, _CounterUsage())
         if number is None:
-            usages[place] = replace(previous, else_at=previous.else_at or of.span)
+            usages[place] = replace(previous, else_at=previous.else_at or elapsed_ticks.span)
         else:
             usages[place] = replace(previous, number=max(previous.number, number))
 

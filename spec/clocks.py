@@ -237,15 +237,15 @@ class _Rewriting:
         yield self.rewrite(statement) if not isinstance(statement, ir.Reset) else replace(statement, since=None)
 
     def _assign_counter(self, kind: str, timer: str, count: int | None) -> ir.Assign:
-        of = IntType(NOT_ARMED, self.largest[kind, timer])
-        return ir.Assign(name_clock_variable(timer), None, ir.Constant(NOT_ARMED if count is None else count, of))
+        type_ = IntType(NOT_ARMED, self.largest[kind, timer])
+        return ir.Assign(name_clock_variable(timer), None, ir.Constant(NOT_ARMED if count is None else count, type_))
 
     def _rewrite_reset_since(self, kind: str, timer: str, since: str, span: Any) -> Iterator[ir.Statement]:
         """Copy the counter of `since`, capped at this timer's maximum, after asserting that `since` is armed."""
         me = ir.Self(ProcessType(kind), span)
-        of = IntType(NOT_ARMED, self.largest[kind, since])
-        count = ir.Read(me, name_clock_variable(since), of, span)
-        armed = ir.Compare(ir.Comparison.GREATER_EQUAL, count, ir.Constant(0, of), span)
+        type_ = IntType(NOT_ARMED, self.largest[kind, since])
+        count = ir.Read(me, name_clock_variable(since), type_, span)
+        armed = ir.Compare(ir.Comparison.GREATER_EQUAL, count, ir.Constant(0, type_), span)
         yield ir.Assert(armed, span, f"cannot count from `{since}`, because it is not armed")
         if (kind, timer) not in self.largest:
             return
@@ -273,8 +273,8 @@ class _Rewriting:
                         raise UnsupportedTimingError(
                             Diagnostic("E0509", problem, span, "the age of a free timer is not tracked")
                         )
-                    of = IntType(NOT_ARMED, self.largest[kind, timer])
-                    return ir.Read(process, name_clock_variable(timer), of, span)
+                    type_ = IntType(NOT_ARMED, self.largest[kind, timer])
+                    return ir.Read(process, name_clock_variable(timer), type_, span)
                 case ir.IsPaused(process, span):
                     kind = process.type.kind  # type: ignore[union-attr]
                     pause = self.clocks.pause(kind)

@@ -23,21 +23,21 @@ class CompoundType:
     """A type that is flattened into several parts.
 
     Attributes:
-        said: The type in spec syntax.
+        text: The type in spec syntax.
         fields: The name and type of each part.
-        held: The element type of a list, or None for other types.
+        element: The element type of a list, or None for other types.
         entry: The value type of a map from processes to compound values. Each part of such a map is itself a map.
     """
 
-    said: str
+    text: str
     fields: tuple[tuple[str, Type], ...]
-    held: Type | None = None
+    element: Type | None = None
     entry: CompoundType | None = None
     keys: range | None = None
     """The keys of a map with integer keys, which has one part per key."""
 
     def __str__(self) -> str:
-        return self.said
+        return self.text
 
 
 Shape = Type | CompoundType
@@ -51,7 +51,7 @@ def part_name(name: str, field: str) -> str:
 def parts_of(name: str, shape: Shape) -> tuple[Part | None, ...]:
     """Return the `Part` annotation for each name that `flatten_parameters` produces from `name`."""
     if isinstance(shape, CompoundType):
-        return (Part(name, shape.held is not None),) * len(shape.fields)
+        return (Part(name, shape.element is not None),) * len(shape.fields)
     return (None,)
 
 
@@ -60,7 +60,7 @@ def flatten_parameters(parameters: Iterable[tuple[str, Shape]]) -> tuple[tuple[s
     flattened: list[tuple[str, Type]] = []
     for name, shape in parameters:
         if isinstance(shape, CompoundType):
-            flattened += [(part_name(name, field), of) for field, of in shape.fields]
+            flattened += [(part_name(name, field), type_) for field, type_ in shape.fields]
         else:
             flattened.append((name, shape))
     return tuple(flattened)

@@ -50,22 +50,22 @@ def collect_kind(item: syntax.ProcessItem, names: Names) -> None:
             if isinstance(member, syntax.GivenMember):
                 variables.append(_check_constant(member, names))
                 continue
-            of = resolve_shape(member.type, names)
-            if isinstance(of, CompoundType):
-                for name, _ in of.fields:
+            type_ = resolve_shape(member.type, names)
+            if isinstance(type_, CompoundType):
+                for name, _ in type_.fields:
                     _reserve_name(syntax.Word(part_name(member.name.text, name), member.name.span), taken, names)
-                variables += _flatten_variable(member, of, names)
-                shapes[member.name.text] = of
+                variables += _flatten_variable(member, type_, names)
+                shapes[member.name.text] = type_
                 continue
             if (
-                isinstance(of, SetType)
+                isinstance(type_, SetType)
                 and isinstance(member.initial, syntax.NameOf)
                 and str(member.initial.word) == FOUNDERS
             ):
-                variables.append(_check_founders_variable(member, of, names))
+                variables.append(_check_founders_variable(member, type_, names))
                 continue
-            initial = evaluate_initializer(member.initial, of, names)
-            variables.append(Variable(member.name.text, of, initial, member.durable, member.name.span))
+            initial = evaluate_initializer(member.initial, type_, names)
+            variables.append(Variable(member.name.text, type_, initial, member.durable, member.name.span))
         except AlreadyReportedError:
             names.broken.add(member.name.text)
     names.kinds[item.name.text] = ProcessKind(
@@ -85,8 +85,8 @@ def _reserve_name(word: syntax.Word, taken: dict[str, Span], names: Names) -> No
 
 def _check_constant(member: syntax.GivenMember, names: Names) -> Variable:
     """Check a `given` constant. The checker enumerates its values, so it must be finite or a `nat` that is bounded."""
-    of = resolve_type(member.type, names)
-    match of:
+    type_ = resolve_type(member.type, names)
+    match type_:
         case BoolType():
             first: Value = False
         case EnumType(values):
@@ -98,50 +98,52 @@ def _check_constant(member: syntax.GivenMember, names: Names) -> Variable:
         case _:
             raise names.report(
                 "E0314",
-                f"a `given` constant cannot have type `{of}`",
+                f"a `given` constant cannot have type `{type_}`",
                 member.type.span,
                 FEW_VALUES,
                 "for example, `int 1..3`",
             )
     constraint = GivenConstraint.DISTINCT if member.distinct else GivenConstraint.ANY
-    return Variable(member.name.text, of, first, True, member.name.span, constraint)
+    return Variable(member.name.text, type_, first, True, member.name.span, constraint)
 
 
-def _check_founders_variable(member: syntax.VariableMember, of: SetType, names: Names) -> Variable:
+def _check_founders_variable(member: syntax.VariableMember, type_: SetType, names: Names) -> Variable:
     if not member.durable:
-        hint = f"declare it as `durable {member.name}: {of} = {FOUNDERS}`"
+        hint = f"declare it as `durable {member.name}: {type_} = {FOUNDERS}`"
         raise names.report(
             "E0320", "a variable that starts as `founders` must be durable", member.name.span, "lost in a restart", hint
         )
-    return Variable(member.name.text, of, frozenset(), True, member.name.span, founders=True)
+    return Variable(member.name.text, type_, frozenset(), True, member.name.span, founders=True)
 
 
 def _flatten_variable(member: syntax.VariableMember, shape: CompoundType, names: Names) -> list[Variable]:
     values = _flatten_initial_value(member.initial, shape, names)
-    whole = Part(member.name.text, shape.held is not None) if shape.entry is None else None
+    part_of = Part(member.name.text, shape.element is not None) if shape.entry is None else None
     return [
-        Variable(part_name(member.name.text, name), of, value, member.durable, member.name.span, part=whole)
-        for (name, of), value in zip(shape.fields, values, strict=True)
+        Variable(part_name(member.name.text, name), type_, value, member.durable, member.name.span, part=part_of)
+        for (name, type_), value in zip(shape.fields, values, strict=True)
     ]
 
 
-def _flatten_initial_value(tree: syntax.Expression, of: CompoundType, names: Names) -> tuple[Value, ...]:
-    if of.entry is not None:
-        return _flatten_initial_value(tree, of.entry, names)
+def _flatten_initial_value(tree: syntax.Expression, compound: CompoundType, names: Names) -> tuple[Value, ...]:
+    if compound.entry is not None:
+        return _flatten_initial_value(tree, compound.entry, names)
     if isinstance(tree, syntax.Group):
-        return _flatten_initial_value(tree.inner, of, names)
-    if of.keys is not None:
-        return tuple(evaluate_initializer(tree, value_type, names) for _, value_type in of.fields)
-    if of.held is not None:
+        return _flatten_initial_value(tree.inner, compound, names)
+    if compound.keys is not None:
+        return tuple(evaluate_initializer(tree, value_type, names) for _, value_type in compound.fields)
+    if compound.element is not None:
         if isinstance(tree, syntax.SetLiteral) and not tree.elements:
-            return (0,) * len(of.fields)
+            return (0,) * len(compound.fields)
         label = "expected `{}`"
-        raise names.report("E0301", f"invalid initial value for type `{of}`", tree.span, label, "a list starts empty")
-    if isinstance(tree, syntax.TupleLiteral) and len(tree.elements) == len(of.fields):
-        pairs = zip(tree.elements, of.fields, strict=True)
+        raise names.report(
+            "E0301", f"invalid initial value for type `{compound}`", tree.span, label, "a list starts empty"
+        )
+    if isinstance(tree, syntax.TupleLiteral) and len(tree.elements) == len(compound.fields):
+        pairs = zip(tree.elements, compound.fields, strict=True)
         return tuple(evaluate_initializer(element, field, names) for element, (_, field) in pairs)
-    field_list = ", ".join(name for name, _ in of.fields)
-    raise names.report("E0301", f"invalid initial value for type `{of}`", tree.span, f"expected `({field_list})`")
+    field_list = ", ".join(name for name, _ in compound.fields)
+    raise names.report("E0301", f"invalid initial value for type `{compound}`", tree.span, f"expected `({field_list})`")
 
 
 # Types ---------------------------------------------------------------------------------------------------------------
@@ -153,12 +155,12 @@ def declare_record(item: syntax.RecordItem, names: Names) -> None:
     for field in item.fields:
         if any(field.name.text == known for known, _ in fields):
             raise names.report("E0209", f"`{field.name}` is declared twice", field.name.span, "duplicate declaration")
-        of = resolve_type(field.type, names)
-        if isinstance(of, MapType):
+        type_ = resolve_type(field.type, names)
+        if isinstance(type_, MapType):
             raise names.report(
                 "E0206", "a record cannot contain a map", field.type.span, "expected a type other than a map"
             )
-        fields.append((field.name.text, of))
+        fields.append((field.name.text, type_))
     names.records[item.name.text] = CompoundType(item.name.text, tuple(fields))
 
 
@@ -228,30 +230,30 @@ def _check_list_element_type(tree: syntax.ListOf, names: Names) -> Type:
 # Locals --------------------------------------------------------------------------------------------------------------
 
 
-def bind_all(word: syntax.Word, shape: Shape, place: Context, names: Names) -> tuple[tuple[Local, ...], Context]:
+def bind_all(word: syntax.Word, shape: Shape, context: Context, names: Names) -> tuple[tuple[Local, ...], Context]:
     """Bind `word` to a local, or to one local per part of a compound type. Return them and the extended scope."""
     if not isinstance(shape, CompoundType):
-        local = bind(word, shape, place, names)
-        return (local,), place.with_local(local)
+        local = bind(word, shape, context, names)
+        return (local,), context.with_local(local)
     reject_reserved_name(word, names)
-    reject_shadowing(word, place, names)
+    reject_shadowing(word, context, names)
     locals: list[Local] = []
-    for name, of in shape.fields:
-        local = bind(syntax.Word(part_name(word.text, name), word.span), of, place, names)
+    for name, type_ in shape.fields:
+        local = bind(syntax.Word(part_name(word.text, name), word.span), type_, context, names)
         locals.append(replace(local, part_of=word.text))
-        place = place.with_local(locals[-1])
-    return tuple(locals), place.with_shape(word.text, shape)
+        context = context.with_local(locals[-1])
+    return tuple(locals), context.with_shape(word.text, shape)
 
 
 def bind_parameters(
-    name: syntax.Word, trees: tuple[syntax.Parameter, ...], place: Context, names: Names
+    name: syntax.Word, trees: tuple[syntax.Parameter, ...], context: Context, names: Names
 ) -> tuple[tuple[Local, ...], Context]:
     """Bind the parameters of a procedure or definition, and return their locals and the extended scope."""
     parameters: list[Local] = []
     shapes: list[Shape] = []
     for parameter in trees:
         shapes.append(resolve_shape(parameter.type, names))
-        locals, place = bind_all(parameter.name, shapes[-1], place, names)
+        locals, context = bind_all(parameter.name, shapes[-1], context, names)
         parameters += locals
     names.taken[name.text] = tuple(shapes)
-    return tuple(parameters), place
+    return tuple(parameters), context

@@ -23,7 +23,7 @@ def apply_definition(
     arguments: tuple[syntax.Expression, ...],
     process: ir.Expression | None,
     span: Span,
-    place: Context,
+    context: Context,
     names: Names,
 ) -> ir.Expression:
     """Type-check a call of a definition. `quorum` means a majority unless the spec defines it."""
@@ -31,18 +31,18 @@ def apply_definition(
 
     if word.text not in names.definition_items:
         count(arguments, 1, span, "quorum", names)
-        members = check_set(arguments[0], place, names)
+        members = check_set(arguments[0], context, names)
         assert isinstance(members.type, SetType)
         definition = declare_majority(members.type.of, names)
         return ir.Apply(definition.name, None, (members,), definition.body.type, span)
     definition = check_definition(word, names)
     shapes = names.taken[word.text]
     count(arguments, len(shapes), span, word.text, names)
-    values = check_values(arguments, shapes, place, names)
+    values = check_values(arguments, shapes, context, names)
     if definition.kind is None:
         process = None
     elif process is None:
-        if place.kind != definition.kind:
+        if context.kind != definition.kind:
             raise names.report(
                 "E0203",
                 f"`{word}` reads the variables of a `{definition.kind}`, but no process is specified",
@@ -56,11 +56,11 @@ def apply_definition(
             "E0304", f"`{word}` is defined for `{definition.kind}`", span, f"expected `{definition.kind}`"
         )
     body = definition.body
-    if not place.others and any(reads_others(part) for part in walk_with_definitions(body, names)):
+    if not context.others and any(reads_others(part) for part in walk_with_definitions(body, names)):
         raise names.report(
             "E0307", f"`{word}` reads the variables of other processes, which is not allowed here", word.span, "here"
         )
-    if not place.observes and any(
+    if not context.observes and any(
         isinstance(part, ir.IsUp | ir.IsArmed | ir.ElapsedTicks | ir.IsPaused)
         for part in walk_with_definitions(body, names)
     ):
@@ -68,11 +68,11 @@ def apply_definition(
     return ir.Apply(definition.name, process, values, body.type, span)
 
 
-def declare_majority(of: ProcessType, names: Names) -> ir.Definition:
+def declare_majority(type_: ProcessType, names: Names) -> ir.Definition:
     """Return the built-in quorum definition for a process type (more than half), declaring it on first use."""
-    name = "quorum" if names.sole_kind() else f"quorum:{of.kind}"
+    name = "quorum" if names.sole_kind() else f"quorum:{type_.kind}"
     if name not in names.definitions:
-        members = SetType(of)
+        members = SetType(type_)
         parameter = names.create_local(syntax.Word("s", NOWHERE), members)
         twice = ir.Arithmetic(ir.Operator.TIMES, ir.Constant(2, NAT), ir.Size(parameter, NAT), NAT)
         body = ir.Compare(ir.Comparison.GREATER, twice, ir.Size(ir.Everyone(members), NAT))
@@ -105,9 +105,9 @@ def check_definition(word: syntax.Word, names: Names) -> ir.Definition:
     names.definitions_begun.append(name)
     try:
         kind = names.resolve_kind(item.kind) if item.kind else names.sole_kind()
-        place = Context(kind, {}, others=True, observes=True)
-        parameters, place = bind_parameters(item.name, item.parameters, place, names)
-        body = check_expression(item.body, place, names)
+        context = Context(kind, {}, others=True, observes=True)
+        parameters, context = bind_parameters(item.name, item.parameters, context, names)
+        body = check_expression(item.body, context, names)
         reject_unbound_options(names)
         about = kind if any(isinstance(part, ir.Self) for part in walk_expression(body)) else None
         definition = ir.Definition(name, about, parameters, body, item.name.span)

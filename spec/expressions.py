@@ -37,13 +37,13 @@ from oneleader.spec.types import is_scalar
 
 
 def check_expression(
-    tree: syntax.Expression, place: Context, names: Names, expected: types.Type | None = None
+    tree: syntax.Expression, context: Context, names: Names, expected: types.Type | None = None
 ) -> ir.Expression:
     """Type-check an expression.
 
     Args:
         tree: The syntax node.
-        place: The scope in which it appears.
+        context: The scope in which it appears.
         names: The symbol table, which also collects errors.
         expected: A hint for typing `none` and `{}`. The result is not checked against it.
 
@@ -53,9 +53,9 @@ def check_expression(
     Raises:
         AlreadyReportedError: The expression is invalid.
     """
-    held_count = len(names.held)
-    expression = _compare_token_with_pair(tree, place, names) or _check_expression(
-        flatten_expression(tree, place, names), place, names, expected
+    held_count = len(names.pending_unwraps)
+    expression = _compare_token_with_pair(tree, context, names) or _check_expression(
+        flatten_expression(tree, context, names), context, names, expected
     )
     return (
         bind_unwrapped_options(expression, held_count, names)
@@ -64,14 +64,14 @@ def check_expression(
     )
 
 
-def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression | None:
+def _compare_token_with_pair(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression | None:
     """Check a comparison such as `t <= (n.term, n)`, where `t` is a past pair token. Return None for any other tree."""
     if names.pair_token_process is None or not isinstance(tree, syntax.Binary) or tree.operator not in COMPARED:
         return None
     for name, other in ((tree.left, tree.right), (tree.right, tree.left)):
-        token = place.locals.get(name.word.text) if isinstance(name, syntax.NameOf) else None
-        if token in names.past_tokens and (pair := split_pair(other, place, names)) is not None:
-            number, process = (check_expression(part, place, names) for part in pair)
+        token = context.locals.get(name.word.text) if isinstance(name, syntax.NameOf) else None
+        if token in names.past_tokens and (pair := split_pair(other, context, names)) is not None:
+            number, process = (check_expression(part, context, names) for part in pair)
             if number.type != types.NAT or process_in(process.type) != names.pair_token_process:
                 actual, wanted = f"`({number.type}, {process.type})`", f"`(nat, {names.pair_token_process})`"
                 raise names.report("E0304", f"unexpected type {actual}", other.span, f"expected {wanted}")
@@ -87,12 +87,12 @@ def _compare_token_with_pair(tree: syntax.Expression, place: Context, names: Nam
 
 
 def _check_expression(
-    tree: syntax.Expression, place: Context, names: Names, expected: types.Type | None
+    tree: syntax.Expression, context: Context, names: Names, expected: types.Type | None
 ) -> ir.Expression:
     span = tree.span
     match tree:
         case syntax.Group(inner, _):
-            return check_expression(inner, place, names, expected)
+            return check_expression(inner, context, names, expected)
         case syntax.Number(value, _):
             return ir.Constant(value, types.NAT, span)
         case syntax.Boolean(value, _):
@@ -103,41 +103,41 @@ def _check_expression(
                 raise names.report("E0303", "`none` is only valid for an option type such as `node?`", span, label)
             return ir.Constant(None, expected, span)
         case syntax.SelfLiteral():
-            if place.kind is None:
+            if context.kind is None:
                 raise names.report_missing_kind(
                     "E0212", "`self` is not defined here", span, "`self` has no process type here"
                 )
-            return ir.Self(types.ProcessType(place.kind), span)
+            return ir.Self(types.ProcessType(context.kind), span)
         case syntax.NameOf(word, _):
-            return _resolve_name(word, place, names)
+            return _resolve_name(word, context, names)
         case syntax.SetLiteral(elements, _):
-            return _check_set_literal(elements, span, place, names, expected)
+            return _check_set_literal(elements, span, context, names, expected)
         case syntax.SetFilter(variable, domain, condition, _):
-            domain_set = check_set(domain, place, names)
-            local = bind(variable, domain_set.type.of, place, names)  # type: ignore[union-attr]
-            predicate = check_condition(condition, place.with_local(local), names)
+            domain_set = check_set(domain, context, names)
+            local = bind(variable, domain_set.type.of, context, names)  # type: ignore[union-attr]
+            predicate = check_condition(condition, context.with_local(local), names)
             return ir.Comprehension(local, domain_set, predicate, domain_set.type, span)  # type: ignore[arg-type]
         case syntax.QuantifiedOver():
-            return _check_quantifier(tree, place, names)
+            return _check_quantifier(tree, context, names)
         case syntax.MessagesOver():
-            return _check_message_quantifier(tree, place, names)
+            return _check_message_quantifier(tree, context, names)
         case syntax.LeadersOver():
-            return _check_leader_quantifier(tree, place, names)
+            return _check_leader_quantifier(tree, context, names)
         case syntax.IfThenElse(condition, yes, no, _):
-            return _check_conditional(tree, condition, yes, no, place, names, expected)
+            return _check_conditional(tree, condition, yes, no, context, names, expected)
         case syntax.Unary("not", operand, _):
-            return ir.Not(check_condition(operand, place, names), span)
+            return ir.Not(check_condition(operand, context, names), span)
         case syntax.Unary(_, operand, _):
-            negated = check_number(operand, place, names)
+            negated = check_number(operand, context, names)
             return ir.Arithmetic(ir.Operator.MINUS, ir.Constant(0, types.NAT, span), negated, types.NUMBER, span)
         case syntax.Binary():
-            return _check_binary(tree, place, names)
+            return _check_binary(tree, context, names)
         case syntax.IndexOf():
-            return _check_map_lookup(tree, place, names)
+            return _check_map_lookup(tree, context, names)
         case syntax.FieldOf():
-            return _check_field(tree, place, names)
+            return _check_field(tree, context, names)
         case syntax.CallOf(function, arguments, _):
-            return _check_call(function, arguments, span, place, names)
+            return _check_call(function, arguments, span, context, names)
         case syntax.TupleLiteral():
             raise AlreadyReportedError()  # `one_value` has already reported the error.
         case _:
@@ -164,9 +164,9 @@ def run_all_checks(checks: Iterable[Callable[[], ir.Expression]]) -> list[ir.Exp
 # Expressions of a required type --------------------------------------------------------------------------------------
 
 
-def check_condition(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
+def check_condition(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a boolean."""
-    expression = check_expression(tree, place, names, types.BOOL)
+    expression = check_expression(tree, context, names, types.BOOL)
     if not isinstance(expression.type, types.BoolType):
         comparison = type_advice.as_condition(tree, expression.type, names)
         hint = f"write `{comparison}`" if comparison else ""
@@ -174,9 +174,9 @@ def check_condition(tree: syntax.Expression, place: Context, names: Names) -> ir
     return expression
 
 
-def check_number(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
+def check_number(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a number."""
-    expression = check_expression(tree, place, names, types.NAT)
+    expression = check_expression(tree, context, names, types.NAT)
     if not types.is_number(expression.type):
         help = (
             "this may be `none`, so it can only be compared for equality"
@@ -187,19 +187,19 @@ def check_number(tree: syntax.Expression, place: Context, names: Names) -> ir.Ex
     return expression
 
 
-def check_set(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
+def check_set(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a set of processes."""
-    expression = check_expression(tree, place, names)
+    expression = check_expression(tree, context, names)
     if not isinstance(expression.type, types.SetType):
         raise report_mismatch(expression.type, "a set of processes", tree.span, names)
     return expression
 
 
-def process_of(tree: syntax.Expression, place: Context, names: Names) -> ir.Expression:
+def process_of(tree: syntax.Expression, context: Context, names: Names) -> ir.Expression:
     """Type-check an expression that must be a process, or an optional process that is known not to be `none`."""
-    expression = check_expression(tree, place, names)
+    expression = check_expression(tree, context, names)
     kind = process_in(expression.type)
-    if isinstance(expression.type, types.OptionType) and kind is not None and expression in place.known:
+    if isinstance(expression.type, types.OptionType) and kind is not None and expression in context.narrowed:
         return unwrap_option(expression, kind, names)
     if not isinstance(expression.type, types.ProcessType):
         help = "this may be `none`; check `!= none` first" if isinstance(expression.type, types.OptionType) else ""
@@ -207,58 +207,60 @@ def process_of(tree: syntax.Expression, place: Context, names: Names) -> ir.Expr
     return expression
 
 
-def check_value(tree: syntax.Expression, of: types.Type, place: Context, names: Names) -> ir.Expression:
-    """Type-check an expression that must be assignable to type `of`."""
-    expression = check_expression(tree, place, names, of)
+def check_value(tree: syntax.Expression, type_: types.Type, context: Context, names: Names) -> ir.Expression:
+    """Type-check an expression that must be assignable to type `type_`."""
+    expression = check_expression(tree, context, names, type_)
     if (
-        isinstance(of, types.ProcessType)
+        isinstance(type_, types.ProcessType)
         and isinstance(expression.type, types.OptionType)
-        and expression.type.of == of
-        and expression in place.known
+        and expression.type.of == type_
+        and expression in context.narrowed
     ):
-        return unwrap_option(expression, of, names)
-    if not is_assignable(expression.type, of):
+        return unwrap_option(expression, type_, names)
+    if not is_assignable(expression.type, type_):
         help = ""
-        if isinstance(expression.type, types.OptionType) and expression.type.of == of:
-            help = f"this may be `none`, which `{of}` does not allow"
-        raise report_mismatch(expression.type, f"`{of}`", tree.span, names, help)
+        if isinstance(expression.type, types.OptionType) and expression.type.of == type_:
+            help = f"this may be `none`, which `{type_}` does not allow"
+        raise report_mismatch(expression.type, f"`{type_}`", tree.span, names, help)
     return expression
 
 
 def check_values(
-    trees: Iterable[syntax.Expression], shapes: Iterable[Shape], place: Context, names: Names
+    trees: Iterable[syntax.Expression], shapes: Iterable[Shape], context: Context, names: Names
 ) -> tuple[ir.Expression, ...]:
     """Type-check expressions against `shapes`, flattening each record or list into one expression per part."""
     pairs: list[tuple[syntax.Expression, types.Type]] = []
     for expression, shape in zip(trees, shapes, strict=True):
         if isinstance(shape, CompoundType):
-            pairs += zip(extract_parts(expression, shape, place, names), (of for _, of in shape.fields), strict=True)
+            pairs += zip(
+                extract_parts(expression, shape, context, names), (type_ for _, type_ in shape.fields), strict=True
+            )
         else:
             pairs.append((expression, shape))
-    return tuple(run_all_checks([lambda w=w, of=of: check_value(w, of, place, names) for w, of in pairs]))  # type: ignore[misc]
+    return tuple(run_all_checks([lambda w=w, type_=type_: check_value(w, type_, context, names) for w, type_ in pairs]))  # type: ignore[misc]
 
 
 # Names, fields, calls ------------------------------------------------------------------------------------------------
 
 
-def _resolve_name(word: syntax.Word, place: Context, names: Names) -> ir.Expression:
-    if word.text in place.locals:
-        local = place.locals[word.text]
+def _resolve_name(word: syntax.Word, context: Context, names: Names) -> ir.Expression:
+    if word.text in context.locals:
+        local = context.locals[word.text]
         if local is None:
             raise AlreadyReportedError()
         return type(local)(local.identity, local.name, local.type, word.span)
-    variables = names.kinds[place.kind].variables if place.kind else ()
+    variables = names.kinds[context.kind].variables if context.kind else ()
     for variable in variables:
         if variable.name == word.text:
-            assert place.kind is not None
-            return ir.Read(ir.Self(types.ProcessType(place.kind), word.span), variable.name, variable.type, word.span)
+            assert context.kind is not None
+            return ir.Read(ir.Self(types.ProcessType(context.kind), word.span), variable.name, variable.type, word.span)
     if word.text in names.values:
         return ir.Constant(word.text, names.values[word.text], word.span)
     if word.text in names.ordered:
         return ir.Everyone(types.SetType(types.ProcessType(word.text)), word.span)
     if word.text in names.broken:
         raise AlreadyReportedError()
-    if place.kind and any(timer.name == word.text for timer in names.kinds[place.kind].timers):
+    if context.kind and any(timer.name == word.text for timer in names.kinds[context.kind].timers):
         raise names.report(
             "E0305", f"`{word}` is a timer and has no value", word.span, "here", "a property can use `armed(...)`"
         )
@@ -266,7 +268,7 @@ def _resolve_name(word: syntax.Word, place: Context, names: Names) -> ir.Express
         raise names.report(
             "E0306", f"`{word}` is a definition and must be called", word.span, f"expected `{word}(...)`"
         )
-    if place.kind is None:
+    if context.kind is None:
         owners = [k.name for k in names.kinds.values() if any(v.name == word.text for v in k.variables)]
         if owners:
             raise names.report_missing_kind(
@@ -276,17 +278,17 @@ def _resolve_name(word: syntax.Word, place: Context, names: Names) -> ir.Express
                 "",
                 f"add `at {owners[0]}` to the declaration, or use `n.{word}`",
             )
-    known = [*place.locals, *(v.name for v in variables), *names.values, *names.ordered]
+    known = [*context.locals, *(v.name for v in variables), *names.values, *names.ordered]
     raise names.report_undeclared("E0201", "variable, value or name", word, known)
 
 
-def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> ir.Expression:
-    hint = type_advice.advise_on_qualified_value(tree, place, names)
+def _check_field(tree: syntax.FieldOf, context: Context, names: Names) -> ir.Expression:
+    hint = type_advice.advise_on_qualified_value(tree, context, names)
     if hint:
         raise names.report("E0304", "this is not a process", tree.object.span, "expected a process before `.`", hint)
-    process = process_of(tree.object, place, names)
+    process = process_of(tree.object, context, names)
     kind = process.type.kind  # type: ignore[union-attr]
-    if not place.others and not isinstance(process, ir.Self):
+    if not context.others and not isinstance(process, ir.Self):
         raise names.report(
             "E0307",
             "a process can only read its own variables",
@@ -297,9 +299,9 @@ def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> ir.Expre
     word = tree.name
     if tree.arguments is not None:
         if word.text in ("armed", "elapsed"):
-            return _check_timer_query(word.text, tree.arguments, process, tree.span, place, names)
+            return _check_timer_query(word.text, tree.arguments, process, tree.span, context, names)
         if word.text in names.definition_items:
-            return apply_definition(word, tree.arguments, process, tree.span, place, names)
+            return apply_definition(word, tree.arguments, process, tree.span, context, names)
         raise names.report_undeclared("E0213", "definition", word, [*names.definition_items, "armed", "elapsed"])
     for variable in names.kinds[kind].variables:
         if variable.name == word.text:
@@ -309,26 +311,26 @@ def _check_field(tree: syntax.FieldOf, place: Context, names: Names) -> ir.Expre
     raise names.report_undeclared("E0201", "variable", word, [v.name for v in names.kinds[kind].variables], kind)
 
 
-def _check_map_lookup(tree: syntax.IndexOf, place: Context, names: Names) -> ir.Expression:
-    mapping = check_expression(tree.object, place, names)
+def _check_map_lookup(tree: syntax.IndexOf, context: Context, names: Names) -> ir.Expression:
+    mapping = check_expression(tree.object, context, names)
     if not isinstance(mapping.type, types.MapType):
         raise report_mismatch(
             mapping.type,
             "a map",
             tree.object.span,
             names,
-            type_advice.advise_on_indexed_state(tree, place, names),
+            type_advice.advise_on_indexed_state(tree, context, names),
         )
-    key = check_value(tree.key, mapping.type.key, place, names)
+    key = check_value(tree.key, mapping.type.key, context, names)
     return ir.Entry(mapping, key, mapping.type.value, tree.span)
 
 
 def _check_call(
-    function: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
+    function: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names
 ) -> ir.Expression:
     name = function.text
     if name in names.definition_items or name == "quorum":
-        return apply_definition(function, arguments, None, span, place, names)
+        return apply_definition(function, arguments, None, span, context, names)
     arities = {"size": 1, "min": 2, "max": 2, "successor": 1, "predecessor": 1, "next": 1, "up": 1, "armed": 1}
     arities |= {"elapsed": 1, "paused": 1}
     if name not in arities:
@@ -347,31 +349,31 @@ def _check_call(
     count(arguments, arities[name], span, name, names, hint)
     match name:
         case "size":
-            return ir.Size(check_set(arguments[0], place, names), types.NAT, span)
+            return ir.Size(check_set(arguments[0], context, names), types.NAT, span)
         case "min" | "max":
-            left, right = run_all_checks([lambda a=a: check_number(a, place, names) for a in arguments])  # type: ignore[misc]
+            left, right = run_all_checks([lambda a=a: check_number(a, context, names) for a in arguments])  # type: ignore[misc]
             operator = ir.Operator.MINIMUM if name == "min" else ir.Operator.MAXIMUM
             return ir.Arithmetic(operator, left, right, sum_type(operator, left, right), span)
         case "successor" | "predecessor":
-            process = process_of(arguments[0], place, names)
+            process = process_of(arguments[0], context, names)
             assert isinstance(process.type, types.ProcessType)
             expect_order(process.type, span, "", names)
             return ir.Neighbour(process, 1 if name == "successor" else -1, process.type, span)
         case "next":
-            if not place.steps:
+            if not context.steps:
                 raise names.report("E0310", "`next` is only allowed in `step` properties", span, "not allowed here")
-            next_place = Context(place.kind, place.locals, place.others, False, place.observes)
+            next_place = Context(context.kind, context.locals, context.others, False, context.observes)
             operand = check_expression(arguments[0], next_place, names)
             return ir.Next(operand, operand.type, span)
         case "up":
-            _require_property(name, span, place, names)
-            return ir.IsUp(process_of(arguments[0], place, names), span)
+            _require_property(name, span, context, names)
+            return ir.IsUp(process_of(arguments[0], context, names), span)
         case "paused":
-            _require_property(name, span, place, names)
+            _require_property(name, span, context, names)
             _require_timed(name, span, names)
-            return ir.IsPaused(process_of(arguments[0], place, names), span)
+            return ir.IsPaused(process_of(arguments[0], context, names), span)
         case _:
-            if place.kind is None:
+            if context.kind is None:
                 raise names.report_missing_kind(
                     "E0203",
                     "no process is specified for this timer",
@@ -379,7 +381,9 @@ def _check_call(
                     "",
                     f"call it on a process, as in `n.{name}(...)`",
                 )
-            return _check_timer_query(name, arguments, ir.Self(types.ProcessType(place.kind), span), span, place, names)
+            return _check_timer_query(
+                name, arguments, ir.Self(types.ProcessType(context.kind), span), span, context, names
+            )
 
 
 MAX_TIMER_TICKS = 1 << 20
@@ -391,11 +395,11 @@ def _check_timer_query(
     arguments: tuple[syntax.Expression, ...],
     process: ir.Expression,
     span: Span,
-    place: Context,
+    context: Context,
     names: Names,
 ) -> ir.Expression:
     """Type-check `armed(timer)` or `elapsed(timer)` for a process."""
-    _require_property(name, span, place, names)
+    _require_property(name, span, context, names)
     count(arguments, 1, span, name, names)
     kind = names.kinds[process.type.kind]  # type: ignore[union-attr]
     written = arguments[0]
@@ -415,8 +419,8 @@ def _require_timed(name: str, span: Span, names: Names) -> None:
         raise names.require_timed_spec(name, span)
 
 
-def _require_property(name: str, span: Span, place: Context, names: Names) -> None:
-    if not place.observes:
+def _require_property(name: str, span: Span, context: Context, names: Names) -> None:
+    if not context.observes:
         raise names.report("E0310", f"`{name}` is only allowed in properties", span, "not allowed here")
 
 
@@ -424,7 +428,7 @@ def _require_property(name: str, span: Span, place: Context, names: Names) -> No
 
 
 def _check_set_literal(
-    elements: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names, expected: types.Type | None
+    elements: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names, expected: types.Type | None
 ) -> ir.Expression:
     if not elements:
         if not isinstance(expected, types.SetType):
@@ -432,11 +436,11 @@ def _check_set_literal(
             raise names.report("E0303", "`{}` is only valid where a set of processes is expected", span, label)
         return ir.Constant(frozenset(), expected, span)
     if len(elements) == 1:
-        sole_element = check_expression(elements[0], place, names)
-        of = process_in(sole_element.type)
-        if of is not None and sole_element in place.known:
-            return to_singleton_set(sole_element, of, names)
-    members = run_all_checks([lambda e=e: process_of(e, place, names) for e in elements])  # type: ignore[misc]
+        sole_element = check_expression(elements[0], context, names)
+        type_ = process_in(sole_element.type)
+        if type_ is not None and sole_element in context.narrowed:
+            return to_singleton_set(sole_element, type_, names)
+    members = run_all_checks([lambda e=e: process_of(e, context, names) for e in elements])  # type: ignore[misc]
     kind = members[0].type
     assert isinstance(kind, types.ProcessType)
     for element, written in zip(members, elements, strict=True):
@@ -445,10 +449,10 @@ def _check_set_literal(
     return ir.SetOf(tuple(members), types.SetType(kind), span)
 
 
-def _check_quantifier(tree: syntax.QuantifiedOver, place: Context, names: Names) -> ir.Expression:
-    domain = check_set(tree.domain, place, names)
+def _check_quantifier(tree: syntax.QuantifiedOver, context: Context, names: Names) -> ir.Expression:
+    domain = check_set(tree.domain, context, names)
     assert isinstance(domain.type, types.SetType)
-    inner, locals = place, []
+    inner, locals = context, []
     for word in tree.variables:
         local = bind(word, domain.type.of, inner, names)
         locals.append(local)
@@ -459,20 +463,20 @@ def _check_quantifier(tree: syntax.QuantifiedOver, place: Context, names: Names)
     return body
 
 
-def _require_state_property(what: str, span: Span, place: Context, names: Names) -> None:
-    if not place.network:
+def _require_state_property(what: str, span: Span, context: Context, names: Names) -> None:
+    if not context.network:
         label = "only allowed in `safety`, `invariant` and `reachable` properties"
         raise names.report("E0310", f"cannot quantify over {what} here", span, label)
 
 
-def _check_message_quantifier(written: syntax.MessagesOver, place: Context, names: Names) -> ir.Expression:
-    _require_state_property("messages in flight", written.message.span, place, names)
+def _check_message_quantifier(written: syntax.MessagesOver, context: Context, names: Names) -> ir.Expression:
+    _require_state_property("messages in flight", written.message.span, context, names)
     declared = _resolve_message(written.message, names)
-    inner = place
+    inner = context
 
-    def bind_endpoint(word: syntax.Word, of: types.Type) -> ir.Local:
+    def bind_endpoint(word: syntax.Word, type_: types.Type) -> ir.Local:
         nonlocal inner
-        local = bind(word, of, inner, names)
+        local = bind(word, type_, inner, names)
         inner = inner.with_local(local)
         return local
 
@@ -503,19 +507,19 @@ def _check_message_quantifier(written: syntax.MessagesOver, place: Context, name
 
 
 def bind_message_parameters(
-    message: ir.Message, word: syntax.Word, given: tuple[syntax.Word, ...], span: Span, place: Context, names: Names
+    message: ir.Message, word: syntax.Word, given: tuple[syntax.Word, ...], span: Span, context: Context, names: Names
 ) -> tuple[tuple[ir.Local, ...], Context]:
     """Bind the names in `given` to a message's parameters, and return the new locals and the extended scope."""
-    carried = names.carried.get(message.name, message.parameters)
+    carried = names.message_parameters.get(message.name, message.parameters)
     if len(given) != len(carried):
         signature = ", ".join(name for name, _ in carried)
         problem = f"`{word}` has {format_argument_count(len(carried))}, not {len(given)}"
         raise names.report("E0311", problem, span, f"expected `{word}({signature})`")
     parameters: list[ir.Local] = []
     for name, (_, shape) in zip(given, carried, strict=True):
-        locals, place = bind_all(name, shape, place, names)
+        locals, context = bind_all(name, shape, context, names)
         parameters += locals
-    return tuple(parameters), place
+    return tuple(parameters), context
 
 
 def _resolve_message(word: syntax.Word, names: Names) -> ir.Message:
@@ -526,14 +530,14 @@ def _resolve_message(word: syntax.Word, names: Names) -> ir.Message:
     return names.messages[word.text]
 
 
-def _check_leader_quantifier(tree: syntax.LeadersOver, place: Context, names: Names) -> ir.Expression:
-    _require_state_property("past leaders", tree.process.span, place, names)
+def _check_leader_quantifier(tree: syntax.LeadersOver, context: Context, names: Names) -> ir.Expression:
+    _require_state_property("past leaders", tree.process.span, context, names)
     if names.leading is None and names.has_leader:
         raise AlreadyReportedError()
     if names.leading is None:
         raise names.report("E0316", "`led with` needs a `leader` declaration", tree.process.span, "this spec has none")
-    process = bind(tree.process, types.ProcessType(names.leading), place, names)
-    inner = place.with_local(process)
+    process = bind(tree.process, types.ProcessType(names.leading), context, names)
+    inner = context.with_local(process)
     token = bind(tree.token, types.NAT, inner, names)
     names.past_tokens.add(token)
     body = check_condition(tree.body, inner.with_local(token), names)
@@ -545,27 +549,30 @@ def _check_conditional(
     condition: syntax.Expression,
     yes: syntax.Expression,
     no: syntax.Expression,
-    place: Context,
+    context: Context,
     names: Names,
     expected: types.Type | None,
 ) -> ir.Expression:
-    test = check_condition(condition, place, names)
-    then, otherwise = place.narrow(find_narrowed_options(test, True)), place.narrow(find_narrowed_options(test, False))
+    test = check_condition(condition, context, names)
+    then, otherwise = (
+        context.narrow(find_narrowed_options(test, True)),
+        context.narrow(find_narrowed_options(test, False)),
+    )
     if expected is None and _needs_expected_type(yes) and not _needs_expected_type(no):
         no_value = check_expression(no, otherwise, names)
         yes_value = check_expression(yes, then, names, get_operand_hint(no_value.type))
     else:
         yes_value = check_expression(yes, then, names, expected)
         no_value = check_expression(no, otherwise, names, expected or get_operand_hint(yes_value.type))
-    for of in (
+    for type_ in (
         yes_value.type,
         no_value.type,
         types.OptionType(yes_value.type) if is_scalar(yes_value.type) else yes_value.type,
     ):
-        if is_assignable(yes_value.type, of) and is_assignable(no_value.type, of):
-            if types.is_number(of):
-                of = types.NAT if is_natural(yes_value) and is_natural(no_value) else types.NUMBER
-            return ir.Conditional(test, yes_value, no_value, of, tree.span)
+        if is_assignable(yes_value.type, type_) and is_assignable(no_value.type, type_):
+            if types.is_number(type_):
+                type_ = types.NAT if is_natural(yes_value) and is_natural(no_value) else types.NUMBER
+            return ir.Conditional(test, yes_value, no_value, type_, tree.span)
     raise report_mismatch(no_value.type, f"`{yes_value.type}`, to match the `then` branch", no.span, names)
 
 
@@ -580,23 +587,23 @@ COMPARISONS = {c.value: c for c in ir.Comparison}
 CONNECTIVES = {c.value: c for c in ir.Connective}
 
 
-def _check_binary(tree: syntax.Binary, place: Context, names: Names) -> ir.Expression:
+def _check_binary(tree: syntax.Binary, context: Context, names: Names) -> ir.Expression:
     operator, span = tree.operator, tree.span
     if operator in CONNECTIVES:
-        connective, right_place = CONNECTIVES[operator], place
+        connective, right_place = CONNECTIVES[operator], context
         left: ir.Expression | None = None
         with suppress(AlreadyReportedError):  # Check the right operand even if the left one is invalid.
-            left = check_condition(tree.left, place, names)
+            left = check_condition(tree.left, context, names)
             # Evaluation short-circuits, so the right operand can assume that the left one did not decide the result.
-            right_place = place.narrow(find_narrowed_options(left, connective is not ir.Connective.OR))
+            right_place = context.narrow(find_narrowed_options(left, connective is not ir.Connective.OR))
         right = check_condition(tree.right, right_place, names)
         if left is None:
             raise AlreadyReportedError()
         return ir.Logical(connective, left, right, span)
     if operator in ("in", "not in"):
-        member = _check_membership(tree, place, names)
+        member = _check_membership(tree, context, names)
         return ir.Not(member, span) if operator == "not in" else member
-    left, right = _check_operands(tree, place, names)
+    left, right = _check_operands(tree, context, names)
     if operator in ("==", "!="):
         if not (is_assignable(left.type, right.type) or is_assignable(right.type, left.type)):
             raise report_mismatch(right.type, f"`{left.type}`, to match the left side", tree.right.span, names)
@@ -624,25 +631,25 @@ def _check_binary(tree: syntax.Binary, place: Context, names: Names) -> ir.Expre
     return ir.Arithmetic(ir.Operator(operator), left, right, sum_type(ir.Operator(operator), left, right), span)
 
 
-def _check_operands(tree: syntax.Binary, place: Context, names: Names) -> tuple[ir.Expression, ir.Expression]:
+def _check_operands(tree: syntax.Binary, context: Context, names: Names) -> tuple[ir.Expression, ir.Expression]:
     """Type-check both operands, using the type of one as the expected type of the other."""
     if _needs_expected_type(tree.left) and not _needs_expected_type(tree.right):
-        right = check_expression(tree.right, place, names)
-        return check_expression(tree.left, place, names, right.type), right
+        right = check_expression(tree.right, context, names)
+        return check_expression(tree.left, context, names, right.type), right
     try:
-        left = check_expression(tree.left, place, names)
+        left = check_expression(tree.left, context, names)
     except AlreadyReportedError:
         if not _needs_expected_type(tree.right):
-            check_expression(tree.right, place, names)  # Report its errors too.
+            check_expression(tree.right, context, names)  # Report its errors too.
         raise
-    return left, check_expression(tree.right, place, names, left.type)
+    return left, check_expression(tree.right, context, names, left.type)
 
 
-def _check_membership(tree: syntax.Binary, place: Context, names: Names) -> ir.Expression:
-    element = check_expression(tree.left, place, names)
+def _check_membership(tree: syntax.Binary, context: Context, names: Names) -> ir.Expression:
+    element = check_expression(tree.left, context, names)
     if isinstance(tree.right, syntax.SetLiteral) and tree.right.elements:
         elements = tree.right.elements
-        alternatives = run_all_checks([lambda e=e: check_expression(e, place, names, element.type) for e in elements])  # type: ignore[misc]
+        alternatives = run_all_checks([lambda e=e: check_expression(e, context, names, element.type) for e in elements])  # type: ignore[misc]
         for alternative, text in zip(alternatives, elements, strict=True):
             if not (is_assignable(alternative.type, element.type) or is_assignable(element.type, alternative.type)):
                 raise report_mismatch(alternative.type, f"`{element.type}`", text.span, names)
@@ -650,7 +657,7 @@ def _check_membership(tree: syntax.Binary, place: Context, names: Names) -> ir.E
     inner = element.type.of if isinstance(element.type, types.OptionType) else element.type
     if not isinstance(inner, types.ProcessType):
         raise report_mismatch(element.type, "a process, because sets contain only processes", tree.left.span, names)
-    right = check_expression(tree.right, place, names, types.SetType(inner))
+    right = check_expression(tree.right, context, names, types.SetType(inner))
     if right.type != types.SetType(inner):
         raise report_mismatch(right.type, f"`set of {inner}`", tree.right.span, names)
     return ir.Member(element, right, tree.span)

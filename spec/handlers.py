@@ -28,8 +28,8 @@ def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
     _, kind, parameters = names.procedures[item.name.text]
     typed_parameters = zip(item.parameters, names.taken[item.name.text], strict=True)
     shapes = {parameter.name.text: shape for parameter, shape in typed_parameters if isinstance(shape, CompoundType)}
-    place = Context(kind, {local.name: local for local in parameters}, shapes=shapes)
-    body = check_block(item.body, place, names)
+    context = Context(kind, {local.name: local for local in parameters}, shapes=shapes)
+    body = check_block(item.body, context, names)
     if not body.ok:
         raise AlreadyReportedError()
     _reject_wait(body.statements, names)
@@ -39,18 +39,18 @@ def check_procedure(item: syntax.ProcedureItem, names: Names) -> ir.Procedure:
 
 def check_handler(item: syntax.HandlerItem, names: Names) -> ir.Handler:
     """Type-check a handler and register its coverage point. Raise `AlreadyReportedError` if it is invalid."""
-    kind, event, place = _check_event(item, names)
+    kind, event, context = _check_event(item, names)
     guard = None
     guard_failed = False
     try:
-        guard = check_condition(item.guard, place, names) if item.guard is not None else None
+        guard = check_condition(item.guard, context, names) if item.guard is not None else None
     except AlreadyReportedError:
         guard_failed = True
     # A handler that waits produces no step, so it can never be covered.
     is_unreachable = bool(item.body) and isinstance(item.body[0], syntax.UnreachableStatement | syntax.WaitStatement)
     point = names.add_coverage_point(item.head, is_unreachable)
     body = check_block(
-        item.body, place.narrow(find_narrowed_options(guard, True)) if guard is not None else place, names
+        item.body, context.narrow(find_narrowed_options(guard, True)) if guard is not None else context, names
     )
     if guard_failed or not body.ok:
         raise AlreadyReportedError()
@@ -139,27 +139,27 @@ def _check_message_event(
 ) -> _CheckedEvent:
     message = names.messages[name.text]
     words = tuple(word for word in item.parameters if isinstance(word, syntax.Word))
-    locals, place = bind_message_parameters(message, name, words, item.head, Context(message.receiver, {}), names)
-    origin = bind(sender, ProcessType(message.sender), place, names)
-    return _CheckedEvent(message.receiver, ir.OnMessage(name.text, locals, origin), place.with_local(origin))
+    locals, context = bind_message_parameters(message, name, words, item.head, Context(message.receiver, {}), names)
+    origin = bind(sender, ProcessType(message.sender), context, names)
+    return _CheckedEvent(message.receiver, ir.OnMessage(name.text, locals, origin), context.with_local(origin))
 
 
 def _check_input_event(item: syntax.HandlerItem, name: syntax.Word, names: Names) -> _CheckedEvent:
     kind = names.resolve_optional_kind(item.kind, name.span, "input")
-    place = Context(kind, {})
+    context = Context(kind, {})
     parameters: list[ir.Local] = []
     for parameter in item.parameters:
         assert isinstance(parameter, syntax.Parameter)
         shape = resolve_shape(parameter.type, names)
-        for _, of in flatten_parameters([(parameter.name.text, shape)]):
-            if isinstance(of, NatType | MapType | SetType) or getattr(of, "of", None) == NAT:
+        for _, type_ in flatten_parameters([(parameter.name.text, shape)]):
+            if isinstance(type_, NatType | MapType | SetType) or getattr(type_, "of", None) == NAT:
                 raise names.report(
                     "E0314",
-                    f"the type `{of}` has too many values for an input parameter",
+                    f"the type `{type_}` has too many values for an input parameter",
                     parameter.type.span,
                     "expected a small finite type",
                     "the checker tries every value, so use a range such as `int 0..3`",
                 )
-        locals, place = bind_all(parameter.name, shape, place, names)
+        locals, context = bind_all(parameter.name, shape, context, names)
         parameters += locals
-    return _CheckedEvent(kind, ir.OnInput(name.text, tuple(parameters)), place)
+    return _CheckedEvent(kind, ir.OnInput(name.text, tuple(parameters)), context)

@@ -297,8 +297,8 @@ class _BodyEncoder:
                 return ["self"]
             case ir.Read(process, variable):
                 return ["read", write(process), variable]
-            case ir.Entry(of, key):
-                return ["entry", write(of), write(key)]
+            case ir.Entry(type_, key):
+                return ["entry", write(type_), write(key)]
             case ir.Not(operand):
                 return ["not", write(operand)]
             case ir.Logical(connective, left, right):
@@ -309,20 +309,20 @@ class _BodyEncoder:
                 return [operator.value, write(left), write(right)]
             case ir.OneOf(value, alternatives):
                 return ["one of", write(value), self._encode_all(alternatives)]
-            case ir.Member(element, of):
-                return ["member", write(element), write(of)]
+            case ir.Member(element, type_):
+                return ["member", write(element), write(type_)]
             case ir.Subset(left, right):
                 return ["subset", write(left), write(right)]
             case ir.SetOf(elements):
                 return ["set", self._encode_all(elements)]
-            case ir.Everyone(of):
-                return ["everyone", type_form(of)]
+            case ir.Everyone(type_):
+                return ["everyone", type_form(type_)]
             case ir.Comprehension(variable, domain, condition):
                 return ["filtered", write(domain), self.local(variable), write(condition)]
             case ir.SetOperation(operator, left, right):
                 return [f"set {operator.value}", write(left), write(right)]
-            case ir.Size(of):
-                return ["size", write(of)]
+            case ir.Size(type_):
+                return ["size", write(type_)]
             case ir.Quantification(quantifier, variable, domain, body):
                 return [quantifier.value, write(domain), self.local(variable), write(body)]
             case ir.Conditional(condition, yes, no):
@@ -381,12 +381,12 @@ def _encode_configured_value(variable: ir.Variable) -> list[Form]:
 
 
 def _encode_message(message: ir.Message) -> Form:
-    return [message.name, message.sender, message.receiver, [type_form(of) for _, of in message.parameters]]
+    return [message.name, message.sender, message.receiver, [type_form(type_) for _, type_ in message.parameters]]
 
 
-def type_form(of: types.Type) -> Form:
+def type_form(type_: types.Type) -> Form:
     """Return the canonical form of a type, which ignores an enumeration's name and the order of its values."""
-    match of:
+    match type_:
         case types.BoolType():
             return "bool"
         case types.NatType():
@@ -406,7 +406,7 @@ def type_form(of: types.Type) -> Form:
         case types.MapType(key, inner):
             return ["map", type_form(key), type_form(inner)]
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _encode_literal(value: types.Value) -> Form:

@@ -91,33 +91,33 @@ def _translate_literal(text: str) -> str:
     return "{}" if text in ("set()", "[]") else foreign.NAMES.get(text, text)
 
 
-def _choose_initial_value(of: str) -> str:
-    if of.startswith("map from ") and " to " in of:
-        of = of.partition(" to ")[2]
-    if limits := re.fullmatch(r"int (-?\d+) ?\.\. ?(-?\d+)", of):
+def _choose_initial_value(type_name: str) -> str:
+    if type_name.startswith("map from ") and " to " in type_name:
+        type_name = type_name.partition(" to ")[2]
+    if limits := re.fullmatch(r"int (-?\d+) ?\.\. ?(-?\d+)", type_name):
         return "0" if int(limits[1]) <= 0 <= int(limits[2]) else limits[1]
-    if " | " in of:
-        return of.split()[0]
-    if of.endswith("?"):
+    if " | " in type_name:
+        return type_name.split()[0]
+    if type_name.endswith("?"):
         return "none"
-    return {"bool": "false", "set": "{}", "list": "{}"}.get(of.split()[0], "0")
+    return {"bool": "false", "set": "{}", "list": "{}"}.get(type_name.split()[0], "0")
 
 
-def _format_variable(name: str, of: str, initial: str | None = None) -> str:
-    of = _translate_type(of)
-    return f"{name}: {of} = {initial or _choose_initial_value(of)}"
+def _format_variable(name: str, type_name: str, initial: str | None = None) -> str:
+    type_name = _translate_type(type_name)
+    return f"{name}: {type_name} = {initial or _choose_initial_value(type_name)}"
 
 
 def _translate_parameters(text: str) -> str:
     """Translate a parameter list in a style such as `self, t`, `t int`, `int t` or `t: int`."""
     translated: list[str] = []
     for parameter in filter(None, (part.strip() for part in text.split(","))):
-        name, colon, of = (part.strip() for part in parameter.partition(":"))
+        name, colon, type_name = (part.strip() for part in parameter.partition(":"))
         if not colon and " " in name:
             first, second = name.split(maxsplit=1)
-            name, of = (second, first) if first in (*_TYPES, "nat", "bool") else (first, second)
+            name, type_name = (second, first) if first in (*_TYPES, "nat", "bool") else (first, second)
         if name not in ("self", "this"):
-            translated.append(f"{name}: {_translate_type(of) if of else 'TYPE'}")
+            translated.append(f"{name}: {_translate_type(type_name) if type_name else 'TYPE'}")
     return ", ".join(translated)
 
 

@@ -61,9 +61,9 @@ def _needs_standard_constructor(cls: type) -> bool:
 
 def _compile_constructor(cls: Any) -> Any:
     attributes = fields(cls)
-    defaults = {item.name: item.default for item in attributes if item.default is not MISSING}
-    parameters = [f"{item.name}={item.name}" if item.name in defaults else item.name for item in attributes]
-    body = "; ".join(f"__set(self, {item.name!r}, {item.name})" for item in attributes) or "pass"
+    defaults = {field.name: field.default for field in attributes if field.default is not MISSING}
+    parameters = [f"{field.name}={field.name}" if field.name in defaults else field.name for field in attributes]
+    body = "; ".join(f"__set(self, {field.name!r}, {field.name})" for field in attributes) or "pass"
     namespace: dict[str, Any] = {**defaults, "__set": object.__setattr__}
     exec(f"def __init__(self, {', '.join(parameters)}): {body}", namespace)
     constructor = namespace["__init__"]

@@ -21,7 +21,7 @@ class BoundsSource(Interface):
 
     def call_interval(self, definition: ir.Apply) -> Interval: ...
 
-    def max_size(self, of: ir.Size) -> int:
+    def max_size(self, size: ir.Size) -> int:
         """Return the maximum number of elements of the set."""
         ...
 

@@ -155,8 +155,14 @@ def _check_unused_declarations(protocol: Protocol) -> Iterator[Diagnostic]:
     for procedure in protocol.procedures:
         if procedure.name not in called:
             yield Diagnostic("W0606", f"`{procedure.name}` is never called", procedure.span, "unused procedure")
-    whole = (protocol.handlers, protocol.procedures, protocol.properties, protocol.leader or (), protocol.definitions)
-    applied = {part.definition for part in find_nodes((whole, protocol.refines or ()), ir.Apply)}
+    declarations = (
+        protocol.handlers,
+        protocol.procedures,
+        protocol.properties,
+        protocol.leader or (),
+        protocol.definitions,
+    )
+    applied = {part.definition for part in find_nodes((declarations, protocol.refines or ()), ir.Apply)}
     # A compound definition is flattened into one definition per part, and these share a span.
     used = {definition.span for definition in protocol.definitions if definition.name in applied}
     unused = {

@@ -65,7 +65,7 @@ class Names:
     """The record types, by name."""
     shapes: dict[str, dict[str, CompoundType]] = field(default_factory=dict)
     """The variables of compound type, by process type and variable name."""
-    carried: dict[str, tuple[tuple[str, Shape], ...]] = field(default_factory=dict)
+    message_parameters: dict[str, tuple[tuple[str, Shape], ...]] = field(default_factory=dict)
     """The parameters of each message, before flattening."""
     compound_definitions: dict[str, CompoundType] = field(default_factory=dict)
     """The definitions whose value has a compound type. Each part is also a separate definition."""
@@ -83,7 +83,7 @@ class Names:
     """The type of the second part of the fencing token, if the token is a pair."""
     past_tokens: set[Local] = field(default_factory=set)
     """The locals that `led with` binds to fencing tokens."""
-    held: list[tuple[Local, Expression]] = field(default_factory=list)
+    pending_unwraps: list[tuple[Local, Expression]] = field(default_factory=list)
     """Locals that stand for narrowed options and that the enclosing condition has yet to bind. See `narrowing.py`."""
     points: list[CoveragePoint] = field(default_factory=list)
     identities: int = 0
@@ -128,10 +128,10 @@ class Names:
             "E0217", f"`{what}` is only allowed in a `timed` spec", span, "this spec does not model time", help
         )
 
-    def create_local(self, word: syntax.Word, of: types.Type) -> Local:
+    def create_local(self, word: syntax.Word, type_: types.Type) -> Local:
         """Create a local with a fresh identity."""
         self.identities += 1
-        return Local(self.identities, word.text, of, word.span)
+        return Local(self.identities, word.text, type_, word.span)
 
     def add_coverage_point(self, label: Span, unreachable: bool, prefix: str = "") -> int:
         """Register a coverage point and return its index."""
@@ -228,24 +228,24 @@ def resolve_type(tree: syntax.TypeExpression, names: Names) -> types.Type:
             return types.IntType(low, high)
         case syntax.Enumeration(values, span):
             return declare_enumeration("", values, span, names)
-        case syntax.OptionOf(of, span):
-            if isinstance(of, syntax.NamedType) and of.word.text in names.records:
+        case syntax.OptionOf(type_, span):
+            if isinstance(type_, syntax.NamedType) and type_.word.text in names.records:
                 raise _report_compound_type(
-                    span, f"{of.word}?", names, "a record cannot be optional; make one of its fields an option"
+                    span, f"{type_.word}?", names, "a record cannot be optional; make one of its fields an option"
                 )
-            inner = resolve_type(of, names)
+            inner = resolve_type(type_, names)
             if isinstance(inner, types.OptionType | types.SetType | types.MapType):
                 raise names.report("E0206", f"`{inner}` cannot be optional", span, "expected a scalar type before `?`")
             return types.OptionType(inner)
-        case syntax.SetOfType(of, span):
-            if isinstance(of, syntax.NamedType) and of.word.text in names.records:
+        case syntax.SetOfType(type_, span):
+            if isinstance(type_, syntax.NamedType) and type_.word.text in names.records:
                 raise _report_compound_type(
                     span,
-                    f"set of {of.word}",
+                    f"set of {type_.word}",
                     names,
-                    f"to store one record per process, use `map from PROCESS_TYPE to {of.word}`",
+                    f"to store one record per process, use `map from PROCESS_TYPE to {type_.word}`",
                 )
-            inner = resolve_type(of, names)
+            inner = resolve_type(type_, names)
             if not isinstance(inner, types.ProcessType):
                 raise names.report(
                     "E0206",
@@ -311,11 +311,11 @@ def to_milliseconds(duration: syntax.Duration, names: Names) -> int:
     return duration.amount * factors[duration.unit.text]
 
 
-def evaluate_initializer(tree: syntax.Expression, of: types.Type, names: Names) -> types.Value:
+def evaluate_initializer(tree: syntax.Expression, type_: types.Type, names: Names) -> types.Value:
     """Evaluate a variable's initializer, which must be a literal. For a map, return the value of each entry."""
-    if isinstance(of, types.MapType):
-        return evaluate_initializer(tree, of.value, names)
-    match tree, of:
+    if isinstance(type_, types.MapType):
+        return evaluate_initializer(tree, type_.value, names)
+    match tree, type_:
         case syntax.Boolean(value, _), types.BoolType():
             return value
         case syntax.Number(value, _), types.NatType():
@@ -324,7 +324,7 @@ def evaluate_initializer(tree: syntax.Expression, of: types.Type, names: Names) 
             value = tree.value if isinstance(tree, syntax.Number) else -_get_number_value(tree.operand)
             if low <= value <= high:
                 return value
-            raise names.report("E0302", f"{value} is not in {low}..{high}", tree.span, f"expected `{of}`")
+            raise names.report("E0302", f"{value} is not in {low}..{high}", tree.span, f"expected `{type_}`")
         case syntax.NameOf(word, _), types.EnumType(values) if word.text in values:
             return word.text
         case syntax.NoneLiteral(), types.OptionType():
@@ -334,24 +334,26 @@ def evaluate_initializer(tree: syntax.Expression, of: types.Type, names: Names) 
         case syntax.SetLiteral((), _), types.SetType():
             return frozenset()
     help, replacement = "", None
-    if isinstance(of, types.ProcessType):
-        help = f"a variable that holds a process must start as `none`; declare it as `{of}?`"
-    if isinstance(of, types.EnumType) and isinstance(tree, syntax.NameOf):
-        replacement = find_similar_name(tree.word.text, of.values)
-        help = suggest_name(tree.word.text, of.values) or "its values are " + ", ".join(f"`{v}`" for v in of.values)
-    if isinstance(of, types.SetType):
+    if isinstance(type_, types.ProcessType):
+        help = f"a variable that holds a process must start as `none`; declare it as `{type_}?`"
+    if isinstance(type_, types.EnumType) and isinstance(tree, syntax.NameOf):
+        replacement = find_similar_name(tree.word.text, type_.values)
+        help = suggest_name(tree.word.text, type_.values) or "its values are " + ", ".join(
+            f"`{v}`" for v in type_.values
+        )
+    if isinstance(type_, types.SetType):
         help = "a set starts empty: `{}`"
     if isinstance(tree, syntax.NameOf):
         keyword = NAMES.get(tree.word.text)
-        if (keyword == "none" and isinstance(of, types.OptionType)) or (
-            keyword in ("true", "false") and isinstance(of, types.BoolType)
+        if (keyword == "none" and isinstance(type_, types.OptionType)) or (
+            keyword in ("true", "false") and isinstance(type_, types.BoolType)
         ):
             help, replacement = f"write `{keyword}`", keyword
     raise names.report(
         "E0301",
-        f"invalid initial value for type `{of}`",
+        f"invalid initial value for type `{type_}`",
         tree.span,
-        f"expected a literal of type `{of}`",
+        f"expected a literal of type `{type_}`",
         help,
         replacement,
     )
@@ -384,11 +386,11 @@ class Context:
     shapes: dict[str, CompoundType] = field(default_factory=dict)
     """The locals of compound type. Their parts are in `locals`."""
 
-    known: frozenset[Expression] = frozenset()
+    narrowed: frozenset[Expression] = frozenset()
     """The options that are known not to be `none` in this scope."""
 
     def narrow(self, options: frozenset[Expression]) -> Context:
-        return replace(self, known=self.known | options) if options else self
+        return replace(self, narrowed=self.narrowed | options) if options else self
 
     def with_shape(self, name: str, shape: CompoundType) -> Context:
         return replace(self, shapes={**self.shapes, name: shape})
@@ -401,27 +403,27 @@ class Context:
         return replace(self, locals={**self.locals, name: None})
 
 
-def bind(word: syntax.Word, of: types.Type, place: Context, names: Names) -> Local:
+def bind(word: syntax.Word, type_: types.Type, context: Context, names: Names) -> Local:
     """Create a local after checking its name.
 
     A local can shadow an enumeration value, since a sender is often called `candidate`, but not another local, a
     variable or a process type.
     """
     reject_reserved_name(word, names)
-    reject_shadowing(word, place, names)
-    return names.create_local(word, of)
+    reject_shadowing(word, context, names)
+    return names.create_local(word, type_)
 
 
-def reject_shadowing(word: syntax.Word, place: Context, names: Names) -> None:
+def reject_shadowing(word: syntax.Word, context: Context, names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` if `word` would shadow a local, a variable or a process type."""
     shadowed = None
-    if word.text in place.locals or word.text in place.shapes:
+    if word.text in context.locals or word.text in context.shapes:
         shadowed = "another local name"
-    elif place.kind is not None and (
-        any(v.name == word.text for v in names.kinds[place.kind].variables)
-        or word.text in names.shapes.get(place.kind, ())
+    elif context.kind is not None and (
+        any(v.name == word.text for v in names.kinds[context.kind].variables)
+        or word.text in names.shapes.get(context.kind, ())
     ):
-        shadowed = f"a variable of `{place.kind}`"
+        shadowed = f"a variable of `{context.kind}`"
     elif word.text in names.ordered:
         shadowed = "a process type"
     if shadowed:

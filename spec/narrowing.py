@@ -99,23 +99,23 @@ def unwrap_option(option: ir.Expression, kind: ProcessType, names: Names) -> ir.
 
     `bind_unwrapped_options` later binds it with a quantifier.
     """
-    for local, other in names.held:
+    for local, other in names.pending_unwraps:
         if other == option:
             return local
     local = names.create_local(Word(f"held_{kind}", option.span), kind)
-    names.held.append((local, option))
+    names.pending_unwraps.append((local, option))
     return local
 
 
 def bind_unwrapped_options(condition: ir.Expression, before: int, names: Names) -> ir.Expression:
     """Wrap `condition` in an `exists` for each local that `unwrap_option` has added from index `before` onwards."""
-    for local, option in reversed(names.held[before:]):
+    for local, option in reversed(names.pending_unwraps[before:]):
         equality = ir.Compare(ir.Comparison.EQUAL, local, option, condition.span)
         body = ir.Logical(ir.Connective.AND, equality, condition, condition.span)
         assert isinstance(local.type, ProcessType)
         everyone = ir.Everyone(SetType(local.type), condition.span)
         condition = ir.Quantification(ir.Quantifier.EXISTS, local, everyone, body, condition.span)
-    del names.held[before:]
+    del names.pending_unwraps[before:]
     return condition
 
 
@@ -130,10 +130,10 @@ def reject_unbound_options(names: Names) -> None:
     """Report an error and raise `AlreadyReportedError` if an option was unwrapped outside any condition that could bind
     it.
     """
-    if not names.held:
+    if not names.pending_unwraps:
         return
-    local, option = names.held[0]
-    names.held.clear()
+    local, option = names.pending_unwraps[0]
+    names.pending_unwraps.clear()
     hint = (
         "after `!= none`, an option counts as a process only in conditions and sets; compare it, or declare the "
         f"parameter as `{option.type}`"

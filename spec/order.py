@@ -14,9 +14,9 @@ LocalFactory = Callable[[Word, Type], ir.Local]
 """A function that creates a variable with an unused identity."""
 
 
-def process_in(of: Type) -> ProcessType | None:
+def process_in(type_: Type) -> ProcessType | None:
     """Return the process type of a process or an optional process, or None for any other type."""
-    inner = of.of if isinstance(of, OptionType) else of
+    inner = type_.of if isinstance(type_, OptionType) else type_
     return inner if isinstance(inner, ProcessType) else None
 
 
@@ -133,8 +133,8 @@ def compare_token_with_pair(
 
 
 def _new_quantified_process(
-    of: Type, span: Span, create_local: LocalFactory, prefix: str = "some"
+    type_: Type, span: Span, create_local: LocalFactory, prefix: str = "some"
 ) -> tuple[ir.Local, ir.Everyone]:
-    kind = process_in(of)
+    kind = process_in(type_)
     assert kind is not None
     return create_local(Word(f"{prefix}_{kind}", span), kind), ir.Everyone(SetType(kind), span)

@@ -31,7 +31,9 @@ def expand_pair_quantifier(pair: ir.MessageQuantification) -> ir.MessageQuantifi
     condition = reduce(_and, constraints)
     connective = ir.Connective.IMPLIES if pair.quantifier is ir.Quantifier.FORALL else ir.Connective.AND
     body = ir.Logical(connective, condition, pair.body)
-    inner = ir.MessageQuantification(pair.quantifier, message, parameters, sender, receiver, body, None, pair.span)
+    inner = ir.MessageQuantification(
+        pair.quantifier, message, parameters, sender, receiver, body, later=None, span=pair.span
+    )
     return replace(pair, later=None, is_beside=False, body=inner)
 
 

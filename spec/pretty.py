@@ -100,7 +100,7 @@ class _Printer:
 
     indent: int
     notes: Mapping[int, Sequence[Note]]
-    done: list[Line] = field(default_factory=list)
+    lines: list[Line] = field(default_factory=list)
     text: str = ""
     at: int = 0
     taken: int = 0
@@ -112,7 +112,7 @@ class _Printer:
 
     def finish(self) -> tuple[Line, ...]:
         self._end_line(self.indent)
-        return tuple(self.done)
+        return tuple(self.lines)
 
     def run(self, document: Document) -> None:
         stack: list[tuple[int, bool, Document]] = [(self.indent, False, document)]
@@ -138,7 +138,7 @@ class _Printer:
             if token.kind == "blank":
                 self.text += token.text if self.text else ""
                 continue
-            self.done += [Line(self.at, "", comment) for comment in self.alone]
+            self.lines += [Line(self.at, "", comment) for comment in self.alone]
             self.alone = []
             self.text += token.text
             self.taken += 1
@@ -151,12 +151,12 @@ class _Printer:
             self._end_line(indent)
             self.alone.append(note.text)
         else:
-            self.done.append(Line(self.at, self.text.rstrip(), note.text))
+            self.lines.append(Line(self.at, self.text.rstrip(), note.text))
         self.text, self.at = "", indent
 
     def _end_line(self, indent: int) -> None:
         if self.text.strip():
-            self.done.append(Line(self.at, self.text.rstrip()))
+            self.lines.append(Line(self.at, self.text.rstrip()))
         self.text, self.at = "", indent
 
     def _fits(self, inner: Document, stack: list[tuple[int, bool, Document]]) -> bool:

@@ -78,8 +78,8 @@ def read_faults(trees: tuple[syntax.FaultPart, ...], names: Names) -> tuple[Faul
             raise names.report_undeclared("E0504", "fault", syntax.Word(text, part.span), known)
         if any(fault.kind.value == text for fault in faults):
             raise names.report("E0209", f"`{text}` is listed twice", part.span, "remove this duplicate")
-        of = names.resolve_kind(part.kind) if part.kind is not None else None
-        if of is not None and not isinstance(step_of(known[text], timed=True), ProcessStep):
+        process_type = names.resolve_kind(part.kind) if part.kind is not None else None
+        if process_type is not None and not isinstance(step_of(known[text], timed=True), ProcessStep):
             raise names.report(
                 "E0504", f"`{text}` cannot be limited to one process type", part.span, "it applies to all processes"
             )
@@ -98,7 +98,7 @@ def read_faults(trees: tuple[syntax.FaultPart, ...], names: Names) -> tuple[Faul
             raise names.report(
                 "E0504", "`cut` can happen at any time and cannot be counted", part.span, "remove `up to`"
             )
-        faults.append(Fault(known[text], part.up_to, part.span, of))
+        faults.append(Fault(known[text], part.up_to, part.span, process_type))
     return tuple(faults)
 
 
@@ -315,11 +315,11 @@ def _read_bound(part: syntax.BoundPart, names: Names) -> Bound:
             "",
             f"qualify it, as in `{owners[0]}.{part.variable}`",
         )
-    of = names.kinds[owners[0]].variable(part.variable.text).type
-    if not types.is_nat(of):
+    type_ = names.kinds[owners[0]].variable(part.variable.text).type
+    if not types.is_nat(type_):
         raise names.report(
             "E0506",
-            f"`{part.variable}` has type `{of}`, which needs no bound",
+            f"`{part.variable}` has type `{type_}`, which needs no bound",
             part.span,
             "expected a variable of type `nat`",
         )

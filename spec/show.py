@@ -29,13 +29,13 @@ def show_duration(milliseconds: int) -> str:
     return f"{milliseconds} ms"
 
 
-def show_value(value: types.Value, of: types.Type) -> str:
+def show_value(value: types.Value, type_: types.Type) -> str:
     """Return a value in spec syntax.
 
     A process is shown as its type and 1-based number, such as `node1`. The language has no map literals, so a map is
     shown as `{node1: 0, node2: 3}`.
     """
-    match of:
+    match type_:
         case types.OptionType(inner):
             return "none" if value is None else show_value(value, inner)
         case types.ProcessType(kind):
@@ -48,7 +48,7 @@ def show_value(value: types.Value, of: types.Type) -> str:
         case types.BoolType() | types.EnumType() | types.NatType() | types.IntType() | types.NumberType():
             return str(value).lower() if isinstance(value, bool) else str(value)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _show_operand(expression: ir.Expression, min_level: int, last: bool) -> str:

@@ -29,22 +29,22 @@ class Body:
     ok: bool
 
 
-def check_block(trees: tuple[syntax.Statement, ...], place: Context, names: Names) -> Body:
+def check_block(trees: tuple[syntax.Statement, ...], context: Context, names: Names) -> Body:
     """Type-check a block, continuing after errors so that every statement is checked."""
     statements: list[ir.Statement] = []
     ok = True
     for position, statement in enumerate(trees):
         try:
-            checked, place = _check_and_flatten(statement, place, names)
+            checked, context = _check_and_flatten(statement, context, names)
             reject_unbound_options(names)
         except AlreadyReportedError:
             ok = False
             if isinstance(statement, syntax.LetStatement | syntax.ChooseStatement):
-                place = place.without(statement.name.text)
+                context = context.without(statement.name.text)
             continue
         statements += checked
         for checked_statement in checked:
-            place = replace(place, known=keep_unchanged_options(place.known, checked_statement))
+            context = replace(context, narrowed=keep_unchanged_options(context.narrowed, checked_statement))
         if isinstance(checked[-1], ir.Unreachable) and position + 1 < len(trees):
             names.report(
                 "E0406", "a statement follows `unreachable`", trees[position + 1].span, "this is never reached"
@@ -54,34 +54,34 @@ def check_block(trees: tuple[syntax.Statement, ...], place: Context, names: Name
 
 
 def _check_and_flatten(
-    tree: syntax.Statement, place: Context, names: Names
+    tree: syntax.Statement, context: Context, names: Names
 ) -> tuple[tuple[ir.Statement, ...], Context]:
     """Type-check a statement and return its translation and the scope that follows it.
 
     The translation is a single statement unless a record or a list is involved.
     """
     if isinstance(tree, syntax.AssignStatement):
-        return check_assignment(tree, place, names)
+        return check_assignment(tree, context, names)
     if isinstance(tree, syntax.LetStatement):
-        shape = infer_shape(tree.value, place, names)
+        shape = infer_shape(tree.value, context, names)
         if shape is not None:
-            values = check_values((tree.value,), (shape,), place, names)
-            locals, place = bind_all(tree.name, shape, place, names)
-            return tuple(ir.Let(*pair, tree.span) for pair in zip(locals, values, strict=True)), place
-    statement = _check_statement(tree, place, names)
-    return (statement,), place.with_local(statement.local) if isinstance(statement, ir.Let | ir.Choose) else place
+            values = check_values((tree.value,), (shape,), context, names)
+            locals, context = bind_all(tree.name, shape, context, names)
+            return tuple(ir.Let(*pair, tree.span) for pair in zip(locals, values, strict=True)), context
+    statement = _check_statement(tree, context, names)
+    return (statement,), context.with_local(statement.local) if isinstance(statement, ir.Let | ir.Choose) else context
 
 
-def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> ir.Statement:
-    assert place.kind is not None and not isinstance(tree, syntax.AssignStatement)
+def _check_statement(tree: syntax.Statement, context: Context, names: Names) -> ir.Statement:
+    assert context.kind is not None and not isinstance(tree, syntax.AssignStatement)
     span = tree.span
     match tree:
         case syntax.IfStatement(arms, _):
-            return _check_if(arms, span, place, names)
+            return _check_if(arms, span, context, names)
         case syntax.SendStatement(word, arguments, receiver, _):
-            message = _resolve_sent_message(word, place, names)
-            values = _check_message_arguments(message, arguments, span, place, names)
-            target = check_expression(receiver, place, names, OptionType(ProcessType(message.receiver)))
+            message = _resolve_sent_message(word, context, names)
+            values = _check_message_arguments(message, arguments, span, context, names)
+            target = check_expression(receiver, context, names, OptionType(ProcessType(message.receiver)))
             inner = target.type.of if isinstance(target.type, OptionType) else target.type
             if inner != ProcessType(message.receiver):
                 label = f"expected a `{message.receiver}`"
@@ -93,20 +93,20 @@ def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> ir
                 raise names.report("E0304", f"unexpected type `{target.type}`", receiver.span, label, help)
             return ir.Send(message.name, values, target, span)
         case syntax.BroadcastStatement(word, arguments, _):
-            message = _resolve_sent_message(word, place, names)
-            return ir.Broadcast(message.name, _check_message_arguments(message, arguments, span, place, names), span)
+            message = _resolve_sent_message(word, context, names)
+            return ir.Broadcast(message.name, _check_message_arguments(message, arguments, span, context, names), span)
         case syntax.TimerStatement(verb, timer, _):
-            timers = [t.name for t in names.kinds[place.kind].timers]
+            timers = [t.name for t in names.kinds[context.kind].timers]
             if timer.text not in timers:
-                raise names.report_undeclared("E0214", "timer", timer, timers, place.kind)
+                raise names.report_undeclared("E0214", "timer", timer, timers, context.kind)
             if verb == "stop":
                 return ir.Stop(timer.text, span)
-            return ir.Reset(timer.text, span, _check_since(tree, timers, place.kind, names))
+            return ir.Reset(timer.text, span, _check_since(tree, timers, context.kind, names))
         case syntax.LetStatement(word, value, _):
-            initializer = check_expression(value, place, names)
-            return ir.Let(bind(word, initializer.type, place, names), initializer, span)
+            initializer = check_expression(value, context, names)
+            return ir.Let(bind(word, initializer.type, context, names), initializer, span)
         case syntax.ForStatement():
-            return _check_for(tree, place, names)
+            return _check_for(tree, context, names)
         case syntax.WhileStatement(condition, _, _):
             raise names.report(
                 "E0403",
@@ -116,19 +116,19 @@ def _check_statement(tree: syntax.Statement, place: Context, names: Names) -> ir
                 "use `for n in SET:` to loop over processes, or split the work into several handlers",
             )
         case syntax.CallStatement(word, arguments, _):
-            return _check_procedure_call(word, arguments, span, place, names)
+            return _check_procedure_call(word, arguments, span, context, names)
         case syntax.PassStatement():
             return ir.Pass(span)
         case syntax.AssertStatement(condition, _):
-            return ir.Assert(check_condition(condition, place, names), span)
+            return ir.Assert(check_condition(condition, context, names), span)
         case syntax.UnreachableStatement():
             return ir.Unreachable(span)
         case syntax.WaitStatement():
             return ir.Wait(span)
         case syntax.ChooseStatement(word, domain, _):
-            domain_set = check_set(domain, place, names)
+            domain_set = check_set(domain, context, names)
             assert isinstance(domain_set.type, SetType)
-            return ir.Choose(bind(word, domain_set.type.of, place, names), domain_set, span)
+            return ir.Choose(bind(word, domain_set.type.of, context, names), domain_set, span)
         case _:
             assert_never(tree)
 
@@ -146,19 +146,19 @@ def _check_since(tree: syntax.TimerStatement, timers: list[str], kind: str, name
     return word.text
 
 
-def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, place: Context, names: Names) -> ir.If:
+def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, context: Context, names: Names) -> ir.If:
     checked_arms: list[ir.Arm] = []
     ok = True
     for arm in arms:
         condition: ir.Expression | None = None
-        arm_place = place
+        arm_place = context
         try:
-            condition = check_condition(arm.condition, place, names) if arm.condition is not None else None
+            condition = check_condition(arm.condition, context, names) if arm.condition is not None else None
         except AlreadyReportedError:
             ok = False
         if condition is not None:
-            arm_place = place.narrow(find_narrowed_options(condition, True))
-            place = place.narrow(find_narrowed_options(condition, False))
+            arm_place = context.narrow(find_narrowed_options(condition, True))
+            context = context.narrow(find_narrowed_options(condition, False))
         is_unreachable = bool(arm.body) and isinstance(arm.body[0], syntax.UnreachableStatement)
         point = names.add_coverage_point(arm.span, is_unreachable)
         body = check_block(arm.body, arm_place, names)
@@ -169,16 +169,16 @@ def _check_if(arms: tuple[syntax.ConditionalArm, ...], span: Span, place: Contex
     return ir.If(tuple(checked_arms), span)
 
 
-def _resolve_sent_message(word: syntax.Word, place: Context, names: Names) -> ir.Message:
+def _resolve_sent_message(word: syntax.Word, context: Context, names: Names) -> ir.Message:
     if word.text not in names.messages:
         if word.text in names.broken:
             raise AlreadyReportedError()
         raise names.report_undeclared("E0404", "message", word, names.messages)
     message = names.messages[word.text]
-    if message.sender != place.kind:
+    if message.sender != context.kind:
         raise names.report(
             "E0407",
-            f"`{word}` can only be sent by `{message.sender}`, not by `{place.kind}`",
+            f"`{word}` can only be sent by `{message.sender}`, not by `{context.kind}`",
             word.span,
             "wrong sender",
         )
@@ -186,15 +186,15 @@ def _resolve_sent_message(word: syntax.Word, place: Context, names: Names) -> ir
 
 
 def _check_message_arguments(
-    message: ir.Message, trees: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
+    message: ir.Message, trees: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names
 ) -> tuple[ir.Expression, ...]:
-    carried = names.carried.get(message.name, message.parameters)
+    carried = names.message_parameters.get(message.name, message.parameters)
     count(trees, len(carried), span, message.name, names)
-    return check_values(trees, (shape for _, shape in carried), place, names)
+    return check_values(trees, (shape for _, shape in carried), context, names)
 
 
 def _check_procedure_call(
-    word: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, place: Context, names: Names
+    word: syntax.Word, arguments: tuple[syntax.Expression, ...], span: Span, context: Context, names: Names
 ) -> ir.Call:
     if word.text not in names.procedures:
         if word.text in names.broken:
@@ -210,21 +210,21 @@ def _check_procedure_call(
             )
         raise names.report_undeclared("E0215", "procedure", word, names.procedures)
     _, kind, _ = names.procedures[word.text]
-    if kind != place.kind:
-        raise names.report("E0407", f"`{word}` is a procedure of `{kind}`", word.span, f"called from `{place.kind}`")
+    if kind != context.kind:
+        raise names.report("E0407", f"`{word}` is a procedure of `{kind}`", word.span, f"called from `{context.kind}`")
     shapes = names.taken[word.text]
     count(arguments, len(shapes), span, word.text, names)
-    return ir.Call(word.text, check_values(arguments, shapes, place, names), span)
+    return ir.Call(word.text, check_values(arguments, shapes, context, names), span)
 
 
 # Loops ---------------------------------------------------------------------------------------------------------------
 
 
-def _check_for(tree: syntax.ForStatement, place: Context, names: Names) -> ir.For:
-    domain = check_set(tree.domain, place, names)
+def _check_for(tree: syntax.ForStatement, context: Context, names: Names) -> ir.For:
+    domain = check_set(tree.domain, context, names)
     assert isinstance(domain.type, SetType)
-    variable = bind(tree.variable, domain.type.of, place, names)
-    body = check_block(tree.body, place.with_local(variable), names)
+    variable = bind(tree.variable, domain.type.of, context, names)
+    body = check_block(tree.body, context.with_local(variable), names)
     if not body.ok:
         raise AlreadyReportedError()
     written_maps = {s.variable for s in list_statements(body.statements) if isinstance(s, ir.Assign)}

@@ -9,22 +9,22 @@ from oneleader.spec.names import Context, Names
 from oneleader.spec.types import EnumType, OptionType, SetType, Type, is_number
 
 
-def as_condition(tree: syntax.Expression, of: Type, names: Names) -> str:
+def as_condition(tree: syntax.Expression, type_: Type, names: Names) -> str:
     """Return the explicit comparison for a set, number or option that is used as a truth value, if there is one."""
     if not isinstance(tree, syntax.NameOf | syntax.FieldOf | syntax.IndexOf):
         return ""
-    if isinstance(of, SetType):
+    if isinstance(type_, SetType):
         empty_value = "{}"
-    elif isinstance(of, OptionType):
+    elif isinstance(type_, OptionType):
         empty_value = "none"
-    elif is_number(of):
+    elif is_number(type_):
         empty_value = "0"
     else:
         empty_value = ""
     return f"{names.text(tree.span)} != {empty_value}" if empty_value else ""
 
 
-def advise_on_indexed_state(tree: syntax.IndexOf, place: Context, names: Names) -> str:
+def advise_on_indexed_state(tree: syntax.IndexOf, context: Context, names: Names) -> str:
     """Suggest a fix for process state that is indexed like an array, as in `node[a].term` or `term[a]`."""
     if not isinstance(tree.object, syntax.NameOf):
         return ""
@@ -36,12 +36,12 @@ def advise_on_indexed_state(tree: syntax.IndexOf, place: Context, names: Names) 
         return f"`{key}` is already a process; use `{key}{field[0] if field else ''}`"
     if isinstance(tree.key, syntax.SelfLiteral):
         return advise_on_indexed_variable(word, tree.key)
-    return f"the variable of another process is written `{key}.{word}`" if place.others else ""
+    return f"the variable of another process is written `{key}.{word}`" if context.others else ""
 
 
-def advise_on_indexed_variable(variable: str, key: syntax.Expression, of: Type | None = None) -> str:
+def advise_on_indexed_variable(variable: str, key: syntax.Expression, type_: Type | None = None) -> str:
     """Suggest a fix for indexing a variable that is not a map, as in `term[self]` or `votes[v] := true`."""
-    if isinstance(of, SetType):
+    if isinstance(type_, SetType):
         return (
             f"add to a set with `{variable} := {variable} + {{...}}`, and remove with `{variable} := "
             f"{variable} - {{...}}`"
@@ -51,14 +51,14 @@ def advise_on_indexed_variable(variable: str, key: syntax.Expression, of: Type |
     return "a process can only assign its own variables; send the other process a message"
 
 
-def advise_on_qualified_value(tree: syntax.FieldOf, place: Context, names: Names) -> str:
+def advise_on_qualified_value(tree: syntax.FieldOf, context: Context, names: Names) -> str:
     """Suggest a fix for an enumeration value that is qualified with its type, as in `phase.candidate`."""
     value = tree.name.text
     if not isinstance(tree.object, syntax.NameOf) or value not in names.values or tree.arguments is not None:
         return ""
     word = tree.object.word.text
-    variables = names.kinds[place.kind].variables if place.kind else ()
-    if word in (*place.locals, *names.ordered, *names.broken):
+    variables = names.kinds[context.kind].variables if context.kind else ()
+    if word in (*context.locals, *names.ordered, *names.broken):
         return ""
     if any(v.name == word and not isinstance(v.type, EnumType) for v in variables):
         return ""

@@ -45,12 +45,12 @@ def format_argument_count(count: int) -> str:
     return "1 argument" if count == 1 else f"{count} arguments"
 
 
-def get_operand_hint(of: types.Type) -> types.Type:
-    """Return the expected type for the other operand of a value of type `of`.
+def get_operand_hint(type_: types.Type) -> types.Type:
+    """Return the expected type for the other operand of a value of type `type_`.
 
     Scalars become optional to allow `none`.
     """
-    return types.OptionType(of) if is_scalar(of) else of
+    return types.OptionType(type_) if is_scalar(type_) else type_
 
 
 def expect_same_set(left: ir.Expression, right: ir.Expression, tree: syntax.Binary, names: Names) -> None:
@@ -87,8 +87,8 @@ def expect_numbers(left: ir.Expression, right: ir.Expression, tree: syntax.Binar
 
 
 def is_natural(expression: ir.Expression) -> bool:
-    of = expression.type
-    return isinstance(of, types.NatType) or (isinstance(of, types.IntType) and of.low >= 0)
+    type_ = expression.type
+    return isinstance(type_, types.NatType) or (isinstance(type_, types.IntType) and type_.low >= 0)
 
 
 def sum_type(operator: ir.Operator, left: ir.Expression, right: ir.Expression) -> types.Type:

@@ -315,7 +315,7 @@ def _collect_messages(file: syntax.File, names: Names) -> None:
                 payload.append((parameter.name.text, shape))
                 spans += [(name, parameter.name.span) for name, _ in flatten_parameters(payload[-1:])]
             _require_distinct(spans, "parameter", names)
-            names.carried[item.name.text] = tuple(payload)
+            names.message_parameters[item.name.text] = tuple(payload)
             parts = tuple(part for name, shape in payload for part in parts_of(name, shape))
             names.messages[item.name.text] = ir.Message(
                 item.name.text,
@@ -374,10 +374,10 @@ def _flatten_definitions(names: Names) -> None:
         for item, shape in pending:
             names.compound_definitions[item.name.text] = shape
         for item, shape in pending:
-            place = make_definition_context(item, names)
+            context = make_definition_context(item, names)
             for position, (name, _) in enumerate(shape.fields):
                 word = syntax.Word(part_name(item.name.text, name), item.name.span)
-                body = extract_part(item.body, position, place, names)
+                body = extract_part(item.body, position, context, names)
                 names.definition_items[word.text] = replace(item, name=word, body=body)
 
 

@@ -106,47 +106,47 @@ NAT = NatType()
 NUMBER = NumberType()
 
 
-def is_number(of: Type) -> bool:
-    return isinstance(of, NatType | IntType | NumberType)
+def is_number(type_: Type) -> bool:
+    return isinstance(type_, NatType | IntType | NumberType)
 
 
-def is_scalar(of: Type) -> TypeGuard[ScalarType]:
+def is_scalar(type_: Type) -> TypeGuard[ScalarType]:
     """Return whether the type is a number, a Boolean, an enumeration or a process."""
-    return isinstance(of, ScalarType)
+    return isinstance(type_, ScalarType)
 
 
-def is_nat(of: Type) -> bool:
+def is_nat(type_: Type) -> bool:
     """Return whether a type holds numbers that only a bound limits."""
-    return isinstance(find_numeric_type(of), NatType)
+    return isinstance(find_numeric_type(type_), NatType)
 
 
-def kind_of(of: Type) -> str:
+def kind_of(type_: Type) -> str:
     """Return the process type of a process, an optional process or a set of processes."""
-    match of:
+    match type_:
         case ProcessType(kind) | OptionType(ProcessType(kind)) | SetType(ProcessType(kind)):
             return kind
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | MapType():
-            raise TypeError(f"no process: {of}")
+            raise TypeError(f"no process: {type_}")
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def find_numeric_type(of: Type) -> NatType | IntType | NumberType | None:
-    """Return the numeric type in `of`, looking inside options and maps, or None if there is none."""
-    match of:
+def find_numeric_type(type_: Type) -> NatType | IntType | NumberType | None:
+    """Return the numeric type in `type_`, looking inside options and maps, or None if there is none."""
+    match type_:
         case OptionType(inner) | MapType(_, inner):
             return find_numeric_type(inner)
         case NatType() | IntType() | NumberType():
-            return of
+            return type_
         case BoolType() | EnumType() | ProcessType() | SetType():
             return None
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def in_range(value: Value, of: Type) -> bool:
-    """Return whether all numbers in `value` are within the range of type `of`. Other values fit by construction."""
-    match of:
+def in_range(value: Value, type_: Type) -> bool:
+    """Return whether all numbers in `value` are within the range of type `type_`. Other values fit by construction."""
+    match type_:
         case NatType():
             return bool(value >= 0)
         case IntType(low, high):
@@ -158,16 +158,16 @@ def in_range(value: Value, of: Type) -> bool:
         case BoolType() | EnumType() | NumberType() | ProcessType() | SetType():
             return True
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def count_of(of: Type, size: Callable[[str], int]) -> int:
+def count_of(type_: Type, size: Callable[[str], int]) -> int:
     """Return the number of values of a finite type, given the number of processes `size(kind)` of each kind.
 
     Raises:
         TypeError: The type is infinite.
     """
-    match of:
+    match type_:
         case BoolType():
             return 2
         case EnumType(values):
@@ -183,6 +183,6 @@ def count_of(of: Type, size: Callable[[str], int]) -> int:
         case MapType(key, value):
             return prod([count_of(value, size)] * size(key.kind))
         case NatType() | NumberType():
-            raise TypeError(f"{of} is not finite")
+            raise TypeError(f"{type_} is not finite")
         case _:
-            assert_never(of)
+            assert_never(type_)

@@ -149,12 +149,12 @@ def unparse_type(tree: TypeExpression) -> Document:
             return word.text
         case syntax.RangeType(low, high, _):
             return f"int {low}..{high}"
-        case syntax.OptionOf(of, _):
-            return (unparse_type(of), "?")
-        case syntax.SetOfType(of, _):
-            return ("set of ", unparse_type(of))
-        case syntax.ListOf(low, high, of, _):
-            return (f"list {low}..{high} of ", unparse_type(of))
+        case syntax.OptionOf(type_, _):
+            return (unparse_type(type_), "?")
+        case syntax.SetOfType(type_, _):
+            return ("set of ", unparse_type(type_))
+        case syntax.ListOf(low, high, type_, _):
+            return (f"list {low}..{high} of ", unparse_type(type_))
         case syntax.MapFrom(key, value, _):
             return (f"map from {key} to ", unparse_type(value))
         case syntax.TableOf(low, high, value, _):
@@ -226,11 +226,11 @@ def arm(tree: syntax.ConditionalArm, first: bool) -> Document:
 
 def unparse_member(tree: syntax.Member) -> Document:
     match tree:
-        case syntax.VariableMember(name, durable, of, initial, _):
+        case syntax.VariableMember(name, durable, type_, initial, _):
             word = "durable " if durable else ""
-            return (f"{word}{name}: ", Indent(unparse_type(of)), " = ", _format_hanging(initial))
-        case syntax.GivenMember(name, distinct, of, _):
-            return (f"given {name}: " + ("distinct " if distinct else ""), Indent(unparse_type(of)))
+            return (f"{word}{name}: ", Indent(unparse_type(type_)), " = ", _format_hanging(initial))
+        case syntax.GivenMember(name, distinct, type_, _):
+            return (f"given {name}: " + ("distinct " if distinct else ""), Indent(unparse_type(type_)))
         case syntax.TimerMember(name, low, high, _):
             return f"timer {name}: {_format_duration(low)}" + (f" .. {_format_duration(high)}" if high else "")
         case _:

@@ -102,7 +102,7 @@ def compare_for_upgrade(
     )
 
 
-def parse_initializers(said: Iterable[str], old: Protocol, new: Protocol) -> tuple[Initializer, ...]:
+def parse_initializers(texts: Iterable[str], old: Protocol, new: Protocol) -> tuple[Initializer, ...]:
     """Parse initializers such as `epoch = term + 1` for the durable variables that only one spec has.
 
     Raises:
@@ -110,7 +110,7 @@ def parse_initializers(said: Iterable[str], old: Protocol, new: Protocol) -> tup
     """
     unshared = {name for _, name in map_durable_parts(old).keys() ^ map_durable_parts(new).keys()}
     initializers = []
-    for text in said:
+    for text in texts:
         name, _, value = (part.strip() for part in text.partition("="))
         source = Source("--begin", text)
         if name not in unshared or not value:
@@ -143,9 +143,9 @@ def _find_volatile_names(protocol: Protocol) -> set[str]:
     return names - {name for _, name in map_durable_parts(protocol)}
 
 
-def is_founded_anew(going: SpecChange) -> bool:
+def is_founded_anew(change: SpecChange) -> bool:
     """Return whether the upgrade introduces membership change, so that the existing members become the founders."""
-    return bool(find_founder_variables(going.new)) and not find_founder_variables(going.old)
+    return bool(find_founder_variables(change.new)) and not find_founder_variables(change.old)
 
 
 def find_unchanged_kinds(old: Protocol, new: Protocol) -> frozenset[str]:
@@ -156,9 +156,9 @@ def find_unchanged_kinds(old: Protocol, new: Protocol) -> frozenset[str]:
     )
 
 
-def find_missing_confirmation(going: SpecChange, leading: Protocol) -> str | None:
+def find_missing_confirmation(change: SpecChange, leading: Protocol) -> str | None:
     """Return the message that confirms a leader of `leading` if the other spec never sends it, or else None."""
-    other = going.old if leading is going.new else going.new
+    other = change.old if leading is change.new else change.new
     confirmation = None if leading.leader is None else leading.leader.confirmed_by
     sent = {
         part.message for part in walk_nodes((other.handlers, other.procedures)) if isinstance(part, Send | Broadcast)
@@ -174,19 +174,19 @@ class ConfirmationChange(NamedTuple):
     new_duration: str
 
 
-def find_confirmation_change(going: SpecChange) -> ConfirmationChange | None:
+def find_confirmation_change(change: SpecChange) -> ConfirmationChange | None:
     """Return the name of the leader's confirmation timer and its old and new durations, if they differ.
 
     The timer bounds how long a leader considers itself leader. No other node may be elected before it expires, so all
     nodes of a cluster need the same duration. The result is None if the new spec is `timed`.
     """
-    leader = going.new.leader
-    if leader is None or leader.confirmed_by is None or going.new.timed:
+    leader = change.new.leader
+    if leader is None or leader.confirmed_by is None or change.new.timed:
         return None
     name = leader.confirmed_by.timer
     durations = [
         f"{show_duration(timer.low)} .. {show_duration(timer.high)}"
-        for spec in (going.old, going.new)
+        for spec in (change.old, change.new)
         for timer in spec.kind(leader.kind).timers
         if timer.name == name
     ]
@@ -232,8 +232,12 @@ def _find_wire_incompatibilities(old: Protocol, new: Protocol) -> Iterator[str]:
         hint = "rename the message in the new spec"
         if (other.sender, other.receiver) != (message.sender, message.receiver):
             yield f"`{message.name}` has a different sender or receiver in the new spec; {hint}"
-        elif [type_form(of) for _, of in other.parameters] != [type_form(of) for _, of in message.parameters]:
-            carried = (", ".join(str(of) for _, of in version.parameters) or "nothing" for version in (other, message))
+        elif [type_form(type_) for _, type_ in other.parameters] != [
+            type_form(type_) for _, type_ in message.parameters
+        ]:
+            carried = (
+                ", ".join(str(type_) for _, type_ in version.parameters) or "nothing" for version in (other, message)
+            )
             yield "`{}` carries {} in the old spec and {} in the new one; {}".format(message.name, *carried, hint)
 
 
@@ -278,10 +282,10 @@ def _find_state_incompatibilities(old: Protocol, new: Protocol) -> Iterator[str]
                         "initial value in both"
                     )
     durable = _get_durable_types(old)
-    for (kind_name, name), of in _get_durable_types(new).items():
+    for (kind_name, name), type_ in _get_durable_types(new).items():
         old_type = durable.get((kind_name, name))
-        if old_type is not None and type_form(old_type) != type_form(of):
+        if old_type is not None and type_form(old_type) != type_form(type_):
             yield (
-                f"the durable variable `{name}` is `{old_type}` in the old spec and `{of}` in the new one; rename "
+                f"the durable variable `{name}` is `{old_type}` in the old spec and `{type_}` in the new one; rename "
                 "it in the new spec"
             )

@@ -43,7 +43,7 @@ class Claim:
     key: str
     name: str
     formula: Text
-    said: list[str]
+    comments: list[str]
     is_clause: bool = False
     is_type: bool = False
 
@@ -67,21 +67,21 @@ def iter_state_claims(lean_names: LeanNames) -> Iterator[Claim]:
         yield from _build_standard_claims(lean_names, lean_names.protocol.leader)
 
 
-def translate_property(lean_names: LeanNames, prop: Property, place: Context) -> Text:
+def translate_property(lean_names: LeanNames, prop: Property, context: Context) -> Text:
     """Translate a property, universally quantified over its process type if it has one."""
-    body = translate_expression(prop.expression, place)
+    body = translate_expression(prop.expression, context)
     return body if prop.about is None else quantify("∀", (Bound("self", lean_names.kinds[prop.about]),), body)
 
 
 def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
     """Yield the range invariants of variables and message parameters that have bounded integer types."""
     for kind in lean_names.protocol.kinds:
-        of = lean_names.kinds[kind.name]
+        type_ = lean_names.kinds[kind.name]
         for variable in kind.variables:
             if variable.given is not None:
                 continue
             value = Text(f"s.{lean_names.fields['variable', kind.name, variable.name]} n", 9)
-            bound: tuple[Bound, ...] = (Bound("n", of),)
+            bound: tuple[Bound, ...] = (Bound("n", type_),)
             inner: types.Type = variable.type
             if isinstance(inner, types.MapType):
                 bound = (*bound, Bound("k", lean_names.kinds[inner.key.kind]))
@@ -94,7 +94,7 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
     for message in lean_names.protocol.messages:
         names = [f"x{i + 1}" for i in range(len(message.parameters))]
         of_names = [
-            Bound(n, lean_names.translate_type(of)) for n, (_, of) in zip(names, message.parameters, strict=True)
+            Bound(n, lean_names.translate_type(type_)) for n, (_, type_) in zip(names, message.parameters, strict=True)
         ]
         ends = (Bound("a", lean_names.kinds[message.sender]), Bound("b", lean_names.kinds[message.receiver]))
         sent = application(f"s.{lean_names.fields['message', message.name]}", *map(Text, ("a", "b", *names)))
@@ -103,15 +103,15 @@ def _build_type_claims(lean_names: LeanNames) -> Iterator[Claim]:
                 formula = quantify("∀", (*ends, *of_names), implication(sent, limit))
                 claim_name = lean_names.names.allocate(f"type_in_{message.name}_{parameter}")
                 description = comment(f"{message.name}'s {parameter}: {kind_of}")
-                yield Claim(claim_name, claim_name, formula, description, True, True)
+                yield Claim(claim_name, claim_name, formula, description, is_clause=True, is_type=True)
 
 
 def _build_standard_claims(lean_names: LeanNames, leader: Leader) -> Iterator[Claim]:
-    of, led = lean_names.kinds[leader.kind], f"s.{lean_names.fields['led',]}"
+    type_, led = lean_names.kinds[leader.kind], f"s.{lean_names.fields['led',]}"
 
     def claim(name: str, description: str, names: str, formula: str, more: str = "", clause: bool = False) -> Claim:
-        whole = f"∀ ({names} : {of}){more}, {formula}"
-        return Claim(name, lean_names.names.allocate(name), Text(whole, BINDER), comment(description), clause)
+        quantified = f"∀ ({names} : {type_}){more}, {formula}"
+        return Claim(name, lean_names.names.allocate(name), Text(quantified, BINDER), comment(description), clause)
 
     yield claim(
         RECORDED,
@@ -170,10 +170,10 @@ class Definition(NamedTuple):
 
 def iter_leader_definitions(lean_names: LeanNames, leader: Leader) -> Iterator[Definition]:
     """Yield the name, type and body of the definitions `leads` and `token`."""
-    place = Context(lean_names, lean_names.names.open_scope())
-    up = is_up(leader.kind, Text("self"), place)
-    yield Definition("leads", "Prop", conjunction(up, translate_expression(leader.condition, place)))
-    yield Definition("token", "Nat", translate_expression(leader.token, place))
+    context = Context(lean_names, lean_names.names.open_scope())
+    up = is_up(leader.kind, Text("self"), context)
+    yield Definition("leads", "Prop", conjunction(up, translate_expression(leader.condition, context)))
+    yield Definition("token", "Nat", translate_expression(leader.token, context))
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------
@@ -182,13 +182,13 @@ def iter_leader_definitions(lean_names: LeanNames, leader: Leader) -> Iterator[D
 def iter_step_claims(lean_names: LeanNames) -> Iterator[Claim]:
     """Yield the step properties. Each must hold of every step that changes something that it reads."""
     for prop in select_properties(lean_names.protocol, PropertyKind.STEP):
-        place = Context(lean_names, lean_names.names.open_scope(), after="s'")
+        context = Context(lean_names, lean_names.names.open_scope(), after="s'")
         same = [
             _state_unchanged(lean_names, kind, where)
             for kind, where in sorted(reads_of_step(lean_names.protocol, prop))
         ]
         unchanged = conjunction(*(equality for equality in same if equality is not None))
-        formula = disjunction(unchanged, translate_property(lean_names, prop, place))
+        formula = disjunction(unchanged, translate_property(lean_names, prop, context))
         yield Claim(prop.name, lean_names.names.allocate(prop.name), formula, quote_source(lean_names, prop.span))
 
 

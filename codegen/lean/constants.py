@@ -35,16 +35,16 @@ def emit_constants(lean_names: LeanNames) -> Iterator[str]:
     if lean_names.rings:
         yield RING
     for kind, class_name in name_given_classes(lean_names).items():
-        of = lean_names.kinds[kind]
+        process_type = lean_names.kinds[kind]
         yield from comment(f"The `given` constants of {kind} processes. They may have any values that the spec allows.")
-        yield f"class {class_name} ({of if kind not in lean_names.single else 'one'} : Type) where"
+        yield f"class {class_name} ({process_type if kind not in lean_names.single else 'one'} : Type) where"
         facts, patterns = [], []
         for variable in lean_names.protocol.kind(kind).variables:
             if variable.given is None:
                 continue
             name = lean_names.given[kind, variable.name]
             yield (
-                f"  {name} : {of if kind not in lean_names.single else 'one'} → "
+                f"  {name} : {process_type if kind not in lean_names.single else 'one'} → "
                 f"{lean_names.translate_type(variable.type)}"
             )
             if limits := emit_range_conditions(Text(f"{name} p", 9), variable.type):

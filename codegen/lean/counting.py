@@ -170,7 +170,7 @@ SIGNS = {
 def _translate_quorum(part: ir.Expression, definition: ir.Definition, kind: str, lean_names: LeanNames) -> Text:
     """Translate a quorum definition in terms of the size of the set `s` and the total `n`, using integers."""
 
-    def of(part: ir.Expression) -> Text:
+    def visit(part: ir.Expression) -> Text:
         match part:
             case ir.Size(ir.Local() as counted) if counted.identity == definition.parameters[0].identity:
                 return Text("(size s : Int)")
@@ -181,26 +181,26 @@ def _translate_quorum(part: ir.Expression, definition: ir.Definition, kind: str,
             case ir.Constant(int() as number, _):
                 return Text(str(number)) if number >= 0 else Text(f"({number})")
             case ir.Arithmetic(operator, left, right) if operator.notation is ir.Notation.CALL:
-                return application(operator.value, of(left), of(right))
+                return application(operator.value, visit(left), visit(right))
             case ir.Arithmetic(operator, left, right):
                 level = PRODUCT if operator.notation is ir.Notation.PRODUCT else SUM
-                return apply_left_associative(of(left), operator.value, of(right), level)
+                return apply_left_associative(visit(left), operator.value, visit(right), level)
             case ir.Compare(comparison, left, right) if is_number(left.type):
-                return apply_comparison(of(left), SIGNS[comparison], of(right))
+                return apply_comparison(visit(left), SIGNS[comparison], visit(right))
             case ir.Not(operand):
-                return negation(of(operand))
+                return negation(visit(operand))
             case ir.Logical(ir.Connective.AND, left, right):
-                return conjunction(of(left), of(right))
+                return conjunction(visit(left), visit(right))
             case ir.Logical(ir.Connective.OR, left, right):
-                return disjunction(of(left), of(right))
+                return disjunction(visit(left), visit(right))
             case ir.Logical(ir.Connective.IMPLIES, left, right):
-                return implication(of(left), of(right))
+                return implication(visit(left), visit(right))
             case ir.Conditional(condition, yes, no):
-                return choice(of(condition), of(yes), of(no))
+                return choice(visit(condition), visit(yes), visit(no))
             case _:
                 raise _make_quorum_error(part, definition, lean_names)
 
-    return of(part)
+    return visit(part)
 
 
 def _make_quorum_error(part: ir.Expression, definition: ir.Definition, lean_names: LeanNames) -> InexpressibleError:

@@ -59,7 +59,7 @@ class Context:
     `after` names the state after a step, if there is one.
     """
 
-    known: LeanNames
+    lean_names: LeanNames
     names: Names
     me: str = "self"
     state: str = "s"
@@ -76,45 +76,45 @@ class Context:
         }
         return replace(self, names=names, locals=bound), bound_names
 
-    def bind_fresh_name(self, wanted: str) -> tuple[Context, str]:
+    def bind_fresh_name(self, base_name: str) -> tuple[Context, str]:
         """Return a nested context with a fresh name that nothing inside it can capture, and that name."""
         inner = replace(self, names=self.names.open_scope())
-        return inner, inner.names.allocate(wanted)
+        return inner, inner.names.allocate(base_name)
 
     def field(self, *what: str) -> str:
-        return f"{self.state}.{self.known.fields[what]}"
+        return f"{self.state}.{self.lean_names.fields[what]}"
 
 
-def translate_expression(expression: ir.Expression, place: Context, wanted: types.Type | None = None) -> Text:
+def translate_expression(expression: ir.Expression, context: Context, wanted: types.Type | None = None) -> Text:
     """Translate an expression to a value of the type `wanted`, or raise `InexpressibleError`."""
     if isinstance(wanted, types.OptionType) and not isinstance(expression.type, types.OptionType):
-        return application("some", _translate(expression, place))
-    return _translate(expression, place)
+        return application("some", _translate(expression, context))
+    return _translate(expression, context)
 
 
-def _translate(expression: ir.Expression, place: Context) -> Text:
-    known = place.known
+def _translate(expression: ir.Expression, context: Context) -> Text:
+    lean_names = context.lean_names
     match expression:
-        case ir.Constant(value, of):
-            return _translate_constant(expression, place)
+        case ir.Constant(value, type_):
+            return _translate_constant(expression, context)
         case ir.Local(identity):
-            return Text((place.locals or {})[identity])
+            return Text((context.locals or {})[identity])
         case ir.Self():
-            return Text(place.me)
+            return Text(context.me)
         case ir.Read(process, variable, _):
             assert isinstance(process.type, types.ProcessType)
             where = (process.type.kind, variable)
-            name = known.given[where] if where in known.given else place.field("variable", *where)
-            return application(name, _translate(process, place))
+            name = lean_names.given[where] if where in lean_names.given else context.field("variable", *where)
+            return application(name, _translate(process, context))
         case ir.Entry(of_map, key, _):
-            whole = _translate(of_map, place)
+            entries = _translate(of_map, context)
             return Text(
-                f"{whole.parenthesize_below(APPLIED)} {_translate(key, place).parenthesize_below(ATOM)}", APPLIED
+                f"{entries.parenthesize_below(APPLIED)} {_translate(key, context).parenthesize_below(ATOM)}", APPLIED
             )
         case ir.Not(operand):
-            return negation(_translate(operand, place))
+            return negation(_translate(operand, context))
         case ir.Logical(connective, left, right):
-            item, other = _translate(left, place), _translate(right, place)
+            item, other = _translate(left, context), _translate(right, context)
             match connective:
                 case ir.Connective.AND:
                     return conjunction(item, other)
@@ -125,75 +125,77 @@ def _translate(expression: ir.Expression, place: Context) -> Text:
                 case _:
                     assert_never(connective)
         case ir.Compare(comparison, left, right):
-            return _translate_comparison(comparison, left, right, place)
+            return _translate_comparison(comparison, left, right, context)
         case ir.Arithmetic():
-            return _translate_arithmetic(expression, place)
+            return _translate_arithmetic(expression, context)
         case ir.OneOf(value, alternatives):
-            return disjunction(*(translate_equality(value, item, place) for item in alternatives))
+            return disjunction(*(translate_equality(value, item, context) for item in alternatives))
         case ir.Member(element, of_set):
             if not isinstance(element.type, types.OptionType):
-                return translate_membership(of_set, _translate(element, place), place)
-            inner, called = place.bind_fresh_name("it")
+                return translate_membership(of_set, _translate(element, context), context)
+            inner, called = context.bind_fresh_name("it")
             assert isinstance(element.type.of, types.ProcessType)
-            is_it = apply_comparison(_translate(element, place), "=", Text(f"some {called}", APPLIED))
-            some = (Bound(called, known.translate_type(element.type.of)),)
-            return quantify("∃", some, conjunction(is_it, translate_membership(of_set, Text(called), inner)))
+            is_it = apply_comparison(_translate(element, context), "=", Text(f"some {called}", APPLIED))
+            binders = (Bound(called, lean_names.translate_type(element.type.of)),)
+            return quantify("∃", binders, conjunction(is_it, translate_membership(of_set, Text(called), inner)))
         case ir.Subset(left, right):
             return _of_each(
                 left.type,
-                place,
+                context,
                 lambda n, at: implication(translate_membership(left, n, at), translate_membership(right, n, at)),
             )
         case ir.SetOf() | ir.Everyone() | ir.Comprehension() | ir.SetOperation():
-            inner, name = place.bind_fresh_name("n")
+            inner, name = context.bind_fresh_name("n")
             return function((name,), translate_membership(expression, Text(name), inner))
-        case ir.Size(ir.Everyone(types.SetType(types.ProcessType(kind)))) if kind in known.ordered:
-            return Text(f"many {known.kinds[kind]}", APPLIED)
+        case ir.Size(ir.Everyone(types.SetType(types.ProcessType(kind)))) if kind in lean_names.ordered:
+            return Text(f"many {lean_names.kinds[kind]}", APPLIED)
         case ir.Size(
             ir.Comprehension(item, ir.Everyone(), ir.Compare(ir.Comparison.LESS, ir.Local(identity), process))
         ) if item.identity == identity:
-            return application("rank", _translate(process, place))
+            return application("rank", _translate(process, context))
         case ir.Size():
-            raise known.refuse(
+            raise lean_names.refuse(
                 f"`{show(expression)}`", "the Lean export does not support the size of a set here", expression.span
             )
         case ir.Quantification(quantifier, variable, domain, body):
-            within, (name,) = place.bind_locals(variable)
-            named = (Bound(name, known.translate_type(variable.type)),)
+            within, (name,) = context.bind_locals(variable)
+            named = (Bound(name, lean_names.translate_type(variable.type)),)
             return _quantify(
-                quantifier, named, translate_membership(domain, Text(name), place), _translate(body, within)
+                quantifier, named, translate_membership(domain, Text(name), context), _translate(body, within)
             )
-        case ir.Conditional(condition, yes, no, of):
+        case ir.Conditional(condition, yes, no, type_):
             return choice(
-                _translate(condition, place), translate_expression(yes, place, of), translate_expression(no, place, of)
+                _translate(condition, context),
+                translate_expression(yes, context, type_),
+                translate_expression(no, context, type_),
             )
         case ir.Neighbour(process, offset):
-            return application("successor" if offset == 1 else "predecessor", _translate(process, place))
+            return application("successor" if offset == 1 else "predecessor", _translate(process, context))
         case ir.Apply():
-            return _translate_application(expression, place)
+            return _translate_application(expression, context)
         case ir.IsArmed(process, timer):
             assert isinstance(process.type, types.ProcessType)
-            return application(place.field("timer", process.type.kind, timer), _translate(process, place))
+            return application(context.field("timer", process.type.kind, timer), _translate(process, context))
         case ir.IsUp(process):
             assert isinstance(process.type, types.ProcessType)
-            return is_up(process.type.kind, _translate(process, place), place)
+            return is_up(process.type.kind, _translate(process, context), context)
         case ir.ElapsedTicks() | ir.IsPaused():
-            raise known.refuse("time", "the Lean export does not model time", expression.span)
+            raise lean_names.refuse("time", "the Lean export does not model time", expression.span)
         case ir.Next(operand):
-            assert place.after is not None
-            return _translate(operand, replace(place, state=place.after, after=None))
+            assert context.after is not None
+            return _translate(operand, replace(context, state=context.after, after=None))
         case ir.MessageQuantification():
-            return _translate_in_flight(expression, place)
+            return _translate_in_flight(expression, context)
         case ir.LeaderQuantification(quantifier, process, token, body):
-            within, (who, what) = place.bind_locals(process, token)
-            led = application(place.field("led"), Text(who), Text(what))
-            pair = (Bound(who, known.translate_type(process.type)), Bound(what, "Nat"))
+            within, (who, what) = context.bind_locals(process, token)
+            led = application(context.field("led"), Text(who), Text(what))
+            pair = (Bound(who, lean_names.translate_type(process.type)), Bound(what, "Nat"))
             return _quantify(quantifier, pair, led, _translate(body, within))
         case _:
             assert_never(expression)
 
 
-def _translate_constant(expression: ir.Constant, place: Context) -> Text:
+def _translate_constant(expression: ir.Constant, context: Context) -> Text:
     value = expression.value
     if value is None:
         return Text("none")
@@ -201,13 +203,15 @@ def _translate_constant(expression: ir.Constant, place: Context) -> Text:
         return TRUE if value else FALSE
     if isinstance(value, int):
         if value < 0:
-            raise place.known.refuse(f"`{value}`", "the Lean export supports only natural numbers", expression.span)
+            raise context.lean_names.refuse(
+                f"`{value}`", "the Lean export supports only natural numbers", expression.span
+            )
         return Text(str(value))
     if isinstance(value, frozenset):
         return Text("fun _ => False", BINDER)
-    of = expression.type.of if isinstance(expression.type, types.OptionType) else expression.type
-    assert isinstance(of, types.EnumType)
-    return Text(f"{place.known.enumerations[of.values]}.{value_name(value)}")
+    type_ = expression.type.of if isinstance(expression.type, types.OptionType) else expression.type
+    assert isinstance(type_, types.EnumType)
+    return Text(f"{context.lean_names.enumerations[type_.values]}.{value_name(value)}")
 
 
 def _quantify(quantifier: ir.Quantifier, bound: tuple[Bound, ...], domain: Text, body: Text) -> Text:
@@ -220,24 +224,26 @@ def _quantify(quantifier: ir.Quantifier, bound: tuple[Bound, ...], domain: Text,
             assert_never(quantifier)
 
 
-def is_up(kind: str, process: Text, place: Context) -> Text:
+def is_up(kind: str, process: Text, context: Context) -> Text:
     """Return the proposition that a process is up, which is `True` if no fault can take it down."""
-    return application(place.field("up", kind), process) if ("up", kind) in place.known.fields else TRUE
+    return application(context.field("up", kind), process) if ("up", kind) in context.lean_names.fields else TRUE
 
 
 # Comparisons ---------------------------------------------------------------------------------------------------------
 
 
-def _translate_comparison(comparison: ir.Comparison, left: ir.Expression, right: ir.Expression, place: Context) -> Text:
+def _translate_comparison(
+    comparison: ir.Comparison, left: ir.Expression, right: ir.Expression, context: Context
+) -> Text:
     match comparison:
         case ir.Comparison.EQUAL:
-            return translate_equality(left, right, place)
+            return translate_equality(left, right, context)
         case ir.Comparison.DIFFERENT:
             if isinstance(left.type, types.SetType | types.BoolType | types.MapType):
-                return negation(translate_equality(left, right, place))
-            return _compare_coerced(left, "≠", right, place)
+                return negation(translate_equality(left, right, context))
+            return _compare_coerced(left, "≠", right, context)
         case ir.Comparison.LESS | ir.Comparison.LESS_EQUAL | ir.Comparison.GREATER | ir.Comparison.GREATER_EQUAL:
-            first, second = _translate(left, place), _translate(right, place)
+            first, second = _translate(left, context), _translate(right, context)
             if types.is_number(left.type):
                 return apply_comparison(first, SIGNS[comparison], second)
             return apply_comparison(application("rank", first), SIGNS[comparison], application("rank", second))
@@ -245,19 +251,21 @@ def _translate_comparison(comparison: ir.Comparison, left: ir.Expression, right:
             assert_never(comparison)
 
 
-def translate_equality(left: ir.Expression, right: ir.Expression, place: Context) -> Text:
+def translate_equality(left: ir.Expression, right: ir.Expression, context: Context) -> Text:
     """Return the proposition that two values are equal. Sets are compared extensionally."""
     match left.type:
         case types.SetType():
             return _of_each(
                 left.type,
-                place,
+                context,
                 lambda n, at: _make_iff(translate_membership(left, n, at), translate_membership(right, n, at)),
             )
         case types.BoolType() if not isinstance(right.type, types.OptionType):
-            return _make_iff(_translate(left, place), _translate(right, place))
+            return _make_iff(_translate(left, context), _translate(right, context))
         case types.MapType():
-            raise place.known.refuse("a comparison of maps", "the Lean export can compare only map entries", left.span)
+            raise context.lean_names.refuse(
+                "a comparison of maps", "the Lean export can compare only map entries", left.span
+            )
         case (
             types.BoolType()
             | types.EnumType()
@@ -267,14 +275,16 @@ def translate_equality(left: ir.Expression, right: ir.Expression, place: Context
             | types.ProcessType()
             | types.OptionType()
         ):
-            return _compare_coerced(left, "=", right, place)
+            return _compare_coerced(left, "=", right, context)
         case _:
             assert_never(left.type)
 
 
-def _compare_coerced(left: ir.Expression, sign: str, right: ir.Expression, place: Context) -> Text:
-    wanted = next((of for of in (left.type, right.type) if isinstance(of, types.OptionType)), None)
-    return apply_comparison(translate_expression(left, place, wanted), sign, translate_expression(right, place, wanted))
+def _compare_coerced(left: ir.Expression, sign: str, right: ir.Expression, context: Context) -> Text:
+    option_type = next((type_ for type_ in (left.type, right.type) if isinstance(type_, types.OptionType)), None)
+    return apply_comparison(
+        translate_expression(left, context, option_type), sign, translate_expression(right, context, option_type)
+    )
 
 
 def _make_iff(left: Text, right: Text) -> Text:
@@ -288,28 +298,28 @@ def _make_iff(left: Text, right: Text) -> Text:
 # Sets ----------------------------------------------------------------------------------------------------------------
 
 
-def _of_each(of: types.Type, place: Context, body: Callable[[Text, Context], Text]) -> Text:
-    assert isinstance(of, types.SetType)
-    inner, name = place.bind_fresh_name("n")
-    return quantify("∀", (Bound(name, place.known.translate_type(of.of)),), body(Text(name), inner))
+def _of_each(type_: types.Type, context: Context, body: Callable[[Text, Context], Text]) -> Text:
+    assert isinstance(type_, types.SetType)
+    inner, name = context.bind_fresh_name("n")
+    return quantify("∀", (Bound(name, context.lean_names.translate_type(type_.of)),), body(Text(name), inner))
 
 
-def translate_membership(of_set: ir.Expression, element: Text, place: Context) -> Text:
+def translate_membership(of_set: ir.Expression, element: Text, context: Context) -> Text:
     """Return the proposition that a process is in a set. The process must not be optional."""
     match of_set:
         case ir.Everyone():
             return TRUE
         case ir.SetOf(elements):
-            return disjunction(*(apply_comparison(element, "=", _translate(item, place)) for item in elements))
+            return disjunction(*(apply_comparison(element, "=", _translate(item, context)) for item in elements))
         case ir.Constant():
             return FALSE
         case ir.Comprehension(variable, domain, condition, _):
-            bound = {**(place.locals or {}), variable.identity: element.parenthesize_below(ATOM)}
+            bound = {**(context.locals or {}), variable.identity: element.parenthesize_below(ATOM)}
             return conjunction(
-                translate_membership(domain, element, place), _translate(condition, replace(place, locals=bound))
+                translate_membership(domain, element, context), _translate(condition, replace(context, locals=bound))
             )
         case ir.SetOperation(operator, left, right, _):
-            item, other = translate_membership(left, element, place), translate_membership(right, element, place)
+            item, other = translate_membership(left, element, context), translate_membership(right, element, context)
             match operator:
                 case ir.SetOperator.UNION:
                     return disjunction(item, other)
@@ -321,13 +331,13 @@ def translate_membership(of_set: ir.Expression, element: Text, place: Context) -
                     assert_never(operator)
         case ir.Conditional(condition, yes, no, _):
             return choice(
-                _translate(condition, place),
-                translate_membership(yes, element, place),
-                translate_membership(no, element, place),
+                _translate(condition, context),
+                translate_membership(yes, element, context),
+                translate_membership(no, element, context),
             )
         case ir.Read() | ir.Local() | ir.Entry() | ir.Apply() | ir.Next():
-            whole = _translate(of_set, place)
-            return Text(f"{whole.parenthesize_below(APPLIED)} {element.parenthesize_below(ATOM)}", APPLIED)
+            members = _translate(of_set, context)
+            return Text(f"{members.parenthesize_below(APPLIED)} {element.parenthesize_below(ATOM)}", APPLIED)
         case _:
             raise TypeError(f"`{show(of_set)}` is no set")
 
@@ -335,18 +345,18 @@ def translate_membership(of_set: ir.Expression, element: Text, place: Context) -
 # Numbers -------------------------------------------------------------------------------------------------------------
 
 
-def _translate_arithmetic(expression: ir.Arithmetic, place: Context) -> Text:
-    known = place.known
-    if (pair := match_ballot(expression, known)) is not None:
-        return application("ballot", _translate(pair[0], place), _translate(pair[1], place))
-    left, right = _translate(expression.left, place), _translate(expression.right, place)
+def _translate_arithmetic(expression: ir.Arithmetic, context: Context) -> Text:
+    lean_names = context.lean_names
+    if (pair := match_ballot(expression, lean_names)) is not None:
+        return application("ballot", _translate(pair[0], context), _translate(pair[1], context))
+    left, right = _translate(expression.left, context), _translate(expression.right, context)
     match expression.operator:
         case ir.Operator.PLUS:
             return apply_left_associative(left, "+", right, SUM)
         case ir.Operator.TIMES:
             return apply_left_associative(left, "*", right, PRODUCT)
         case ir.Operator.MINUS:
-            raise known.refuse(
+            raise lean_names.refuse(
                 f"`{show(expression)}`",
                 "the Lean export supports only natural numbers, without subtraction",
                 expression.span,
@@ -390,25 +400,27 @@ def _find_rank_definitions(lean_names: LeanNames) -> frozenset[str]:
 # Definitions, messages -----------------------------------------------------------------------------------------------
 
 
-def _translate_application(expression: ir.Apply, place: Context) -> Text:
-    known = place.known
-    definition = known.protocol.definition(expression.definition)
+def _translate_application(expression: ir.Apply, context: Context) -> Text:
+    lean_names = context.lean_names
+    definition = lean_names.protocol.definition(expression.definition)
     arguments = [
-        translate_expression(a, place, p.type) for a, p in zip(expression.arguments, definition.parameters, strict=True)
+        translate_expression(a, context, p.type)
+        for a, p in zip(expression.arguments, definition.parameters, strict=True)
     ]
-    if definition.name not in known.definitions:
-        of = definition.parameters[0].type
-        assert isinstance(of, types.SetType)
+    if definition.name not in lean_names.definitions:
+        type_ = definition.parameters[0].type
+        assert isinstance(type_, types.SetType)
         return application(
-            known.quorums[of.of.kind], *(set_of(known.kinds[of.of.kind], argument) for argument in arguments)
+            lean_names.quorums[type_.of.kind],
+            *(set_of(lean_names.kinds[type_.of.kind], argument) for argument in arguments),
         )
-    implicit_arguments = [Text(place.state)] if reads_state(definition, known.protocol) else []
+    implicit_arguments = [Text(context.state)] if reads_state(definition, lean_names.protocol) else []
     if definition.kind is not None:
         implicit_arguments = [
-            Text(place.state),
-            Text(place.me) if expression.process is None else _translate(expression.process, place),
+            Text(context.state),
+            Text(context.me) if expression.process is None else _translate(expression.process, context),
         ]
-    return application(known.definitions[definition.name], *implicit_arguments, *arguments)
+    return application(lean_names.definitions[definition.name], *implicit_arguments, *arguments)
 
 
 def reads_state(definition: ir.Definition, protocol: Protocol) -> bool:
@@ -418,13 +430,13 @@ def reads_state(definition: ir.Definition, protocol: Protocol) -> bool:
     return contains_node(inline_definitions(definition.body, protocol), ir.Read | ir.IsArmed | ir.IsUp)
 
 
-def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -> Text:
+def _translate_in_flight(expression: ir.MessageQuantification, context: Context) -> Text:
     if expression.is_beside:
         expression = expand_pair_quantifier(expression)
     if expression.later is not None:  # a monotonic set is unordered, so no message is ahead of another
         return TRUE if expression.quantifier is ir.Quantifier.FORALL else FALSE
     locals = (expression.sender, expression.receiver, *expression.parameters)
-    inside, names = place.bind_locals(*locals)
+    inside, names = context.bind_locals(*locals)
     substitution, rest = _apply_one_point_rule(expression, locals, inside)
     bound = {
         **(inside.locals or {}),
@@ -432,12 +444,12 @@ def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -
     }
     inside = replace(inside, locals=bound)
     remaining = tuple(
-        Bound(name, place.known.translate_type(item.type))
+        Bound(name, context.lean_names.translate_type(item.type))
         for name, item in zip(names, locals, strict=True)
         if item.identity not in substitution
     )
     carried = (substitution.get(item.identity, Text(name)) for name, item in zip(names, locals, strict=True))
-    sent = application(place.field("message", expression.message), *carried)
+    sent = application(context.field("message", expression.message), *carried)
     return _quantify(expression.quantifier, remaining, sent, conjunction(*(_translate(item, inside) for item in rest)))
 
 

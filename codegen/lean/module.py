@@ -55,23 +55,23 @@ def export_lean(instance: Instance, advice: ProofHints | None = None) -> str:
     refuse_founders(protocol)
     _refuse_time_and_order(instance)
     _refuse_negative_numbers(protocol)
-    made = HandlerOutput(allocate_names(instance, may_fail(protocol)))
-    _define_case_splits(made)
-    _translate_definitions(made)
-    write_procedures(made)
-    write_events(made)
-    write_beginning(made)
-    of_states, of_steps = list(iter_state_claims(made.known)), list(iter_step_claims(made.known))
+    output = HandlerOutput(allocate_names(instance, may_fail(protocol)))
+    _define_case_splits(output)
+    _translate_definitions(output)
+    write_procedures(output)
+    write_events(output)
+    write_beginning(output)
+    of_states, of_steps = list(iter_state_claims(output.lean_names)), list(iter_step_claims(output.lean_names))
     parts = [
-        *_render_header(made.known),
-        "\n".join(_render_state(made.known)),
-        *made.definitions,
-        "\n".join(_render_step_relation(made)),
-        *(_render_claim(item, made.known) for item in of_states),
-        "\n".join(emit_theorems(made, of_states, of_steps, advice or ProofHints())),
-        *emit_instances(made.known),
-        "\n".join(emit_main_theorem(made.known, of_states, of_steps)),
-        f"end {_format_namespace(made.known)}\n",
+        *_render_header(output.lean_names),
+        "\n".join(_render_state(output.lean_names)),
+        *output.definitions,
+        "\n".join(_render_step_relation(output)),
+        *(_render_claim(claim, output.lean_names) for claim in of_states),
+        "\n".join(emit_theorems(output, of_states, of_steps, advice or ProofHints())),
+        *emit_instances(output.lean_names),
+        "\n".join(emit_main_theorem(output.lean_names, of_states, of_steps)),
+        f"end {_format_namespace(output.lean_names)}\n",
     ]
     return "\n".join(parts)
 
@@ -161,28 +161,28 @@ def _render_state(lean_names: LeanNames) -> Iterator[str]:
     for what, field in lean_names.fields.items():
         match what:
             case ("variable", kind, variable):
-                of = (
+                type_ = (
                     f"{lean_names.kinds[kind]} → "
                     f"{lean_names.translate_type(protocol.kind(kind).variable(variable).type)}"
                 )
             case ("timer" | "up" | "cut", kind, *_):
-                of = f"{lean_names.kinds[kind]} → Prop"
+                type_ = f"{lean_names.kinds[kind]} → Prop"
             case ("message", name):
                 message = protocol.message(name)
                 carried = [lean_names.translate_argument_type(item) for _, item in message.parameters]
-                of = " → ".join(
+                type_ = " → ".join(
                     (lean_names.kinds[message.sender], lean_names.kinds[message.receiver], *carried, "Prop")
                 )
             case ("led",):
                 assert protocol.leader is not None
-                of = f"{lean_names.kinds[protocol.leader.kind]} → Nat → Prop"
+                type_ = f"{lean_names.kinds[protocol.leader.kind]} → Nat → Prop"
             case ("spent", _):
-                of = "Nat"
+                type_ = "Nat"
             case ("failed",):
-                of = "Prop"
+                type_ = "Prop"
             case _:
                 raise TypeError(f"{what} is no part of the state")
-        yield f"  {field} : {of}"
+        yield f"  {field} : {type_}"
     yield ""
     yield from emit_constants(lean_names)
     yield f"variable {{{lean_names.types} : Type}}{format_instance_binders(lean_names)}\n"
@@ -190,70 +190,72 @@ def _render_state(lean_names: LeanNames) -> Iterator[str]:
 
 def _define_case_splits(output: HandlerOutput) -> None:
     """Add a case-split theorem for each enumeration variable, because Lean does not split on them unprompted."""
-    known = output.known
-    output.sights.update({kind: known.names.allocate(f"all_of_a_{kind}") for kind in known.of_any_number})
-    for kind in known.protocol.kinds:
+    lean_names = output.lean_names
+    output.field_theorems.update(
+        {kind: lean_names.names.allocate(f"all_of_a_{kind}") for kind in lean_names.of_any_number}
+    )
+    for kind in lean_names.protocol.kinds:
         for variable in kind.variables:
             if isinstance(variable.type, EnumType) and variable.given is None:
-                field = known.fields["variable", kind.name, variable.name]
-                of = known.translate_type(variable.type)
-                name = known.names.allocate(f"{field}_is_one_of_its_values")
-                held = f"s.{field} n"
-                values = " ∨ ".join(f"{held} = {of}.{value_name(value)}" for value in variable.type.values)
+                field = lean_names.fields["variable", kind.name, variable.name]
+                type_ = lean_names.translate_type(variable.type)
+                name = lean_names.names.allocate(f"{field}_is_one_of_its_values")
+                access = f"s.{field} n"
+                values = " ∨ ".join(f"{access} = {type_}.{value_name(value)}" for value in variable.type.values)
                 output.values.append(name)
                 output.definitions.append(
-                    f"theorem {name} (s : {known.state}) (n : {known.kinds[kind.name]}) :\n"
-                    f"    {values} := by cases {held} <;> simp\n"
+                    f"theorem {name} (s : {lean_names.state}) (n : {lean_names.kinds[kind.name]}) :\n"
+                    f"    {values} := by cases {access} <;> simp\n"
                 )
 
 
 def _translate_definitions(output: HandlerOutput) -> None:
-    known, protocol = output.known, output.known.protocol
+    lean_names, protocol = output.lean_names, output.lean_names.protocol
     for definition in sort_callees_first(protocol.definitions):
-        if definition.name in known.definitions:
-            place, names = Context(known, known.names.open_scope()).bind_locals(*definition.parameters)
-            given = bind_parameters(known, definition.parameters, names)
+        if definition.name in lean_names.definitions:
+            context, names = Context(lean_names, lean_names.names.open_scope()).bind_locals(*definition.parameters)
+            given = bind_parameters(lean_names, definition.parameters, names)
             if definition.kind is not None:
-                given = (Bound("s", known.state), Bound("self", known.kinds[definition.kind]), *given)
+                given = (Bound("s", lean_names.state), Bound("self", lean_names.kinds[definition.kind]), *given)
             elif reads_state(definition, protocol):
-                given = (Bound("s", known.state), *given)
-            lines = [translate_expression(definition.body, place).text]
-            output.looks.append(known.definitions[definition.name])
+                given = (Bound("s", lean_names.state), *given)
+            lines = [translate_expression(definition.body, context).text]
+            output.queries.append(lean_names.definitions[definition.name])
             output.define(
-                known.definitions[definition.name],
+                lean_names.definitions[definition.name],
                 given,
-                known.translate_type(definition.body.type),
+                lean_names.translate_type(definition.body.type),
                 lines,
-                quote_source(known, definition.span),
+                quote_source(lean_names, definition.span),
                 "abbrev",
             )
     if protocol.leader is not None:
         leader = protocol.leader
-        given = (Bound("s", known.state), Bound("self", known.kinds[leader.kind]))
-        lines = quote_source(known, leader.span)
-        for name, of, meaning in iter_leader_definitions(known, leader):
-            output.looks.append(name)
-            output.define(name, given, of, [meaning.text], lines)
+        given = (Bound("s", lean_names.state), Bound("self", lean_names.kinds[leader.kind]))
+        lines = quote_source(lean_names, leader.span)
+        for name, result_type, meaning in iter_leader_definitions(lean_names, leader):
+            output.queries.append(name)
+            output.define(name, given, result_type, [meaning.text], lines)
             lines = []
-        led = known.fields["led",]
+        led = lean_names.fields["led",]
         remembered = f"{{ s with {led} := fun n t => s.{led} n t ∨ (leads s n ∧ t = token s n) }}"
-        output.looks.append("remembered")
+        output.queries.append("remembered")
         output.define(
             "remembered",
-            (Bound("s", known.state),),
-            known.state,
+            (Bound("s", lean_names.state),),
+            lean_names.state,
             [remembered],
             comment("Add the current leaders and their tokens to the leader history."),
         )
 
 
 def _render_step_relation(output: HandlerOutput) -> list[str]:
-    known = output.known
+    lean_names = output.lean_names
     return [
-        f"inductive Step (s : {known.state}) : {known.state} → Prop",
+        f"inductive Step (s : {lean_names.state}) : {lean_names.state} → Prop",
         *emit_step_constructors(output),
         "",
-        f"inductive Reachable : {known.state} → Prop",
+        f"inductive Reachable : {lean_names.state} → Prop",
         "  | beginning : Reachable beginning",
         "  | step (s t) : Reachable s → Step s t → Reachable t",
         "",
@@ -262,5 +264,5 @@ def _render_step_relation(output: HandlerOutput) -> list[str]:
 
 def _render_claim(claim: Claim, lean_names: LeanNames) -> str:
     return "\n".join(
-        [*claim.said, f"def {claim.name} (s : {lean_names.state}) : Prop :=", f"  {claim.formula.text}", ""]
+        [*claim.comments, f"def {claim.name} (s : {lean_names.state}) : Prop :=", f"  {claim.formula.text}", ""]
     )

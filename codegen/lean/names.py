@@ -82,9 +82,9 @@ class LeanNames:
     def refuse(self, construct: str, reason: str, span: Span) -> InexpressibleError:
         return InexpressibleError(self.protocol.source, construct, reason, span)
 
-    def translate_type(self, of: Type) -> str:
+    def translate_type(self, type_: Type) -> str:
         """Translate a type to Lean."""
-        match of:
+        match type_:
             case BoolType():
                 return "Prop"
             case EnumType(values):
@@ -100,11 +100,11 @@ class LeanNames:
             case MapType(ProcessType(kind), value):
                 return f"{self.kinds[kind]} → {self.translate_type(value)}"
             case _:
-                assert_never(of)
+                assert_never(type_)
 
-    def translate_argument_type(self, of: Type) -> str:
+    def translate_argument_type(self, type_: Type) -> str:
         """Translate a type for use on the left of an arrow, with parentheses if necessary."""
-        text = self.translate_type(of)
+        text = self.translate_type(type_)
         return f"({text})" if "→" in text else text
 
 
@@ -112,9 +112,9 @@ def iter_quorum_kinds(protocol: Protocol) -> Iterator[tuple[str, Definition]]:
     """Yield each process type that has a quorum definition, with that definition."""
     for definition in protocol.definitions:
         if definition.name == "quorum" or definition.name.startswith("quorum:"):
-            of = definition.parameters[0].type
-            assert isinstance(of, SetType)
-            yield of.of.kind, definition
+            type_ = definition.parameters[0].type
+            assert isinstance(type_, SetType)
+            yield type_.of.kind, definition
 
 
 def allocate_names(instance: Instance, fails: bool) -> LeanNames:
@@ -124,9 +124,9 @@ def allocate_names(instance: Instance, fails: bool) -> LeanNames:
     kinds = {kind.name: names.allocate(kind.name) for kind in protocol.kinds}
     types = Names(KEYWORDS | {"State", "Step", "Invariant", "Reachable", "Option", "Nat", "Prop", "Type"})
     kinds_of_values = {}
-    for of in list_enumerations(protocol):
-        owner = enumeration_owner(protocol, of)
-        kinds_of_values[of.values] = types.allocate(owner[:1].upper() + owner[1:])
+    for type_ in list_enumerations(protocol):
+        owner = enumeration_owner(protocol, type_)
+        kinds_of_values[type_.values] = types.allocate(owner[:1].upper() + owner[1:])
     quorum_definitions = list(iter_quorum_kinds(protocol))
     quorums = {
         kind: "quorum" if len(quorum_definitions) == 1 else names.allocate(f"quorum_of_{kind}")

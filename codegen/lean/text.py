@@ -90,10 +90,10 @@ def _join(parts: tuple[Text, ...], sign: str, level: int, neutral: Text, absorbi
         return absorbing
     if not operands:
         return neutral
-    whole = operands[-1]
+    joined = operands[-1]
     for part in reversed(operands[:-1]):
-        whole = binary(part, sign, whole, level)
-    return whole
+        joined = binary(part, sign, joined, level)
+    return joined
 
 
 def negation(operand: Text) -> Text:
@@ -111,15 +111,15 @@ def quantify(sign: str, names: tuple[Bound, ...], body: Text) -> Text:
     if not names:
         return body
     groups: list[tuple[list[str], str]] = []
-    for name, of in names:
-        if groups and groups[-1][1] == of:
+    for name, type_ in names:
+        if groups and groups[-1][1] == type_:
             groups[-1][0].append(name)
         else:
-            groups.append(([name], of))
+            groups.append(([name], type_))
     if len(groups) == 1:
         binders = f"{' '.join(groups[0][0])} : {groups[0][1]}"
     else:
-        binders = " ".join(f"({' '.join(some)} : {of})" for some, of in groups)
+        binders = " ".join(f"({' '.join(some)} : {type_})" for some, type_ in groups)
     return Text(f"{sign} {binders}, {body.text}", BINDER)
 
 

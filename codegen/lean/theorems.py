@@ -34,14 +34,15 @@ def emit_theorems(
     output: HandlerOutput, of_states: list[Claim], of_steps: list[Claim], advice: ProofHints
 ) -> Iterator[str]:
     """Yield the definition of the invariant and the theorems about it."""
-    known = output.known
+    lean_names = output.lean_names
     clauses = [item for item in of_states if item.is_clause or advice.clauses is None or item.key in advice.clauses]
-    yield f"structure Invariant (s : {known.state}) : Prop where"
+    yield f"structure Invariant (s : {lean_names.state}) : Prop where"
     yield from (f"  {item.name} : {item.name} s" for item in clauses)
     yield ""
-    for kind, name in output.sights.items():
-        parts = [f"seen ({item})" for item in _list_process_terms(known, kind)]
-        yield f"theorem {name} {{s : {known.state}}} (_ : Invariant s) (p : {known.kinds[kind]}) (_ : seen p) :"
+    for kind, name in output.field_theorems.items():
+        parts = [f"seen ({item})" for item in _list_process_terms(lean_names, kind)]
+        process_type = lean_names.kinds[kind]
+        yield f"theorem {name} {{s : {lean_names.state}}} (_ : Invariant s) (p : {process_type}) (_ : seen p) :"
         proofs = ", ".join("rfl" for _ in parts)
         yield f"    {' ∧ '.join(parts)} := {proofs if len(parts) == 1 else f'⟨{proofs}⟩'}"
     yield ""
@@ -52,52 +53,55 @@ def emit_theorems(
         "-- One tactic per clause: reuse the clause if the step left it unchanged, or derive it from those it needs."
     )
     for item in clauses:
-        given = _select_hypotheses(known, item, clauses, advice)
+        given = _select_hypotheses(lean_names, item, clauses, advice)
         yield f'macro "keep_{item.name}" held:ident : tactic => `(tactic| first'
         yield f"  | (have same := Invariant.{item.name} $held; exact same)"
         yield f"  | ({_introduce_hypotheses(output, given, '$held')}; {_build_proof(output, item, given)}))"
-    paths = ", ".join(item for item in output.names if item not in output.looks)
+    paths = ", ".join(item for item in output.names if item not in output.queries)
     yield 'macro "keep_each_clause" held:ident : tactic => `(tactic| ('
     yield f"  (try simp only [{paths}])"
     each = ",\n    ".join(f"by keep_{item.name} $held" for item in clauses)
     yield f"  (repeat' split) <;> exact ⟨\n    {each}⟩))"
     yield ""
     initial_proofs = ",\n   ".join(f"by {_build_proof(output, item, (), paths)}" for item in clauses)
-    yield f"theorem the_beginning_has_it : Invariant (beginning : {known.state}) :="
+    yield f"theorem the_beginning_has_it : Invariant (beginning : {lean_names.state}) :="
     yield f"  ⟨{initial_proofs}⟩"
     yield ""
     for step in output.steps:
-        given_to = "".join(f" ({item.name} : {item.type})" for item in step.about)
-        when = "".join(f" (h{format_subscript(i)} : {item.text})" for i, item in enumerate(step.when, 1))
-        yield f"theorem {step.name}_keeps_it (s : {known.state}) (held : Invariant s){given_to}{when} :"
-        yield f"    Invariant {emit_next_state(known, step)} := by"
+        given_to = "".join(f" ({item.name} : {item.type})" for item in step.parameters)
+        when = "".join(f" (h{format_subscript(i)} : {item.text})" for i, item in enumerate(step.conditions, 1))
+        yield f"theorem {step.name}_keeps_it (s : {lean_names.state}) (held : Invariant s){given_to}{when} :"
+        yield f"    Invariant {emit_next_state(lean_names, step)} := by"
         yield "  keep_each_clause held"
         yield ""
-    yield f"theorem it_always_holds (s : {known.state}) (reached : Reachable s) : Invariant s := by"
+    yield f"theorem it_always_holds (s : {lean_names.state}) (reached : Reachable s) : Invariant s := by"
     yield "  induction reached with"
     yield "  | beginning => exact the_beginning_has_it"
     yield "  | step s s' _ step held =>"
     yield "    cases step with"
     for step in output.steps:
         names = " ".join(
-            (*(item.name for item in step.about), *(f"h{format_subscript(i)}" for i, _ in enumerate(step.when, 1)))
+            (
+                *(item.name for item in step.parameters),
+                *(f"h{format_subscript(i)}" for i, _ in enumerate(step.conditions, 1)),
+            )
         )
         yield f"    | {step.name} {names} => exact {step.name}_keeps_it s held {names}"
     yield ""
     for item in of_states:
-        yield f"theorem always_{item.name} (s : {known.state}) (reached : Reachable s) : {item.name} s := by"
+        yield f"theorem always_{item.name} (s : {lean_names.state}) (reached : Reachable s) : {item.name} s := by"
         yield "  have held := it_always_holds s reached"
         if item in clauses:
             yield f"  exact held.{item.name}"
         else:
-            given = _select_hypotheses(known, item, clauses, advice)
+            given = _select_hypotheses(lean_names, item, clauses, advice)
             yield f"  {_introduce_hypotheses(output, given, 'held')}"
             yield f"  {_build_proof(output, item, given)}"
         yield ""
     for item in of_steps:
-        given = _select_hypotheses(known, item, clauses, advice)
-        yield from item.said
-        yield f"theorem {item.name} (s s' : {known.state}) (reached : Reachable s) (step : Step s s') :"
+        given = _select_hypotheses(lean_names, item, clauses, advice)
+        yield from item.comments
+        yield f"theorem {item.name} (s s' : {lean_names.state}) (reached : Reachable s) (step : Step s s') :"
         yield f"    {item.formula.text} := by"
         yield "  have held := it_always_holds s reached"
         yield f"  {_introduce_hypotheses(output, given, 'held')}"
@@ -130,13 +134,13 @@ def emit_main_theorem(lean_names: LeanNames, of_states: list[Claim], of_steps: l
     yield f"-- The main theorem, for any number of processes{whatever}. It has no other hypotheses."
     yield from _warn_if_vacuous(lean_names)
     yield f"theorem for_any_number ({' '.join(many.values())} : Nat){supposed} (s : {state}) (reached : Reachable s) :"
-    names = [item.name for item in of_states if not item.is_type]
+    names = [claim.name for claim in of_states if not claim.is_type]
     proofs = ", ".join(f"always_{name} s reached" for name in names)
     yield f"    {' ∧ '.join(f'{name} s' for name in names) or 'True'} :="
     yield f"  {proofs}" if len(names) == 1 else f"  ⟨{proofs}⟩"
     yield ""
     yield "-- This should list only Lean's standard axioms: propext, Classical.choice and Quot.sound."
-    yield from (f"#print axioms {name}" for name in ("for_any_number", *(item.name for item in of_steps)))
+    yield from (f"#print axioms {name}" for name in ("for_any_number", *(claim.name for claim in of_steps)))
     yield ""
 
 
@@ -188,23 +192,24 @@ def _list_process_terms(lean_names: LeanNames, kind: str) -> list[str]:
 def _introduce_hypotheses(output: HandlerOutput, given: tuple[Claim, ...], held: str) -> str:
     """Return the tactics that name the hypotheses. The last ones apply only to processes that are marked `seen`."""
     taken = [
-        f"have h{format_subscript(number)} := Invariant.{item.name} {held}" for number, item in enumerate(given, 1)
+        f"have h{format_subscript(number)} := Invariant.{claim.name} {held}" for number, claim in enumerate(given, 1)
     ]
     looks = [
-        f"have look{format_subscript(number)} := {name} {held}" for number, name in enumerate(output.sights.values(), 1)
+        f"have look{format_subscript(number)} := {name} {held}"
+        for number, name in enumerate(output.field_theorems.values(), 1)
     ]
     return "; ".join((*taken, *looks, f"clear {held}"))
 
 
 def _build_proof(output: HandlerOutput, claim: Claim, given: tuple[Claim, ...], more: str = "") -> str:
     """Return the tactic that unfolds the relevant definitions and proves a claim."""
-    known = output.known
-    written = ["put", *output.looks, *dict.fromkeys(item.name for item in (claim, *given))]
-    projections = [f"apply_ite State.{name}" for name in known.fields.values()]
-    lone = ["all_are_the_one", "some_is_the_one"] if known.single else []
-    apart = [f"{name}_{suffix}" for name in known.quorums.values() for suffix in ("if", "of_nobody")]
+    lean_names = output.lean_names
+    written = ["put", *output.queries, *dict.fromkeys(item.name for item in (claim, *given))]
+    projections = [f"apply_ite State.{name}" for name in lean_names.fields.values()]
+    lone = ["all_are_the_one", "some_is_the_one"] if lean_names.single else []
+    apart = [f"{name}_{suffix}" for name in lean_names.quorums.values() for suffix in ("if", "of_nobody")]
     used = ", ".join((*written, *([more] if more else []), *projections, "if_at", *apart, *lone))
-    facts = _select_quorum_lemmas(known, claim, given)
+    facts = _select_quorum_lemmas(lean_names, claim, given)
     # The second attempt also splits on the premises of implications. The third also splits on the values of variables,
     # for every process. Each is slower than the previous one and is needed less often.
     attempts = [f"grind{_format_lemmas(facts)}", f"grind (splitImp := true){_format_lemmas(facts)}"]

@@ -47,7 +47,7 @@ class Scope:
     If variables are read in the state before the step, `before` maps each process type to the copy of its states.
     """
 
-    made: Tables
+    tables: Tables
     me: Code | None
     locals: Mapping[int, ValueCode]
     names: Names
@@ -74,7 +74,7 @@ def translate_set(expression: ir.Expression, scope: Scope) -> SetCode:
 
 def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
     """Translate an expression to its `ValueCode` representation."""
-    tables = scope.made
+    tables = scope.tables
     match expression:
         case ir.Constant():
             if expression.value is None:
@@ -123,7 +123,7 @@ def translate_value(expression: ir.Expression, scope: Scope) -> ValueCode:
             element = translate_value(expression.element, scope)
             contains = translate_set(expression.set, scope).contains
             if isinstance(element, OptionCode):
-                return FALSE if element.some == FALSE else all_of((element.some, contains(element.value)))
+                return FALSE if element.is_present == FALSE else all_of((element.is_present, contains(element.value)))
             assert isinstance(element, Code)
             return contains(element)
         case ir.Subset():
@@ -214,13 +214,13 @@ def extend_scope(scope: Scope, bound: Mapping[int, ValueCode]) -> Scope:
 
 def _locate_process_state(process: ir.Expression, scope: Scope) -> str:
     kind = kind_of(process.type)
-    states = scope.made.kinds[kind].states if scope.before is None else scope.before[kind]
+    states = scope.tables.kinds[kind].states if scope.before is None else scope.before[kind]
     return f"{states}[{translate_scalar(process, scope).text}]"
 
 
 def _read(expression: ir.Read, scope: Scope) -> ValueCode:
     kind = kind_of(expression.process.type)
-    field = scope.made.kinds[kind].fields[expression.variable]
+    field = scope.tables.kinds[kind].fields[expression.variable]
     return read_variable(f"{_locate_process_state(expression.process, scope)}.{field}", expression.type)
 
 
@@ -245,33 +245,33 @@ def _get_comparison_type(expression: ir.Compare) -> Type:
     return expression.left.type
 
 
-def translate_equality(left: ValueCode, right: ValueCode, of: Type, scope: Scope) -> Code:
+def translate_equality(left: ValueCode, right: ValueCode, type_: Type, scope: Scope) -> Code:
     """Return the condition that two values of comparable types are equal."""
     match left, right:
         case Code(), Code():
             return compare("=", left, right)
         case OptionCode(), Code():
-            return all_of((left.some, compare("=", left.value, right)))
+            return all_of((left.is_present, compare("=", left.value, right)))
         case Code(), OptionCode():
-            return all_of((right.some, compare("=", left, right.value)))
+            return all_of((right.is_present, compare("=", left, right.value)))
         case OptionCode(), OptionCode():
-            if right.some == FALSE:
-                return negate(left.some)
-            if left.some == FALSE:
-                return negate(right.some)
-            same = all_of((left.some, right.some, compare("=", left.value, right.value)))
-            return any_of((all_of((negate(left.some), negate(right.some))), same))
+            if right.is_present == FALSE:
+                return negate(left.is_present)
+            if left.is_present == FALSE:
+                return negate(right.is_present)
+            same = all_of((left.is_present, right.is_present, compare("=", left.value, right.value)))
+            return any_of((all_of((negate(left.is_present), negate(right.is_present))), same))
         case SetCode(), SetCode():
-            name, variable = _allocate_variable(kind_of(of), scope)
+            name, variable = _allocate_variable(kind_of(type_), scope)
             both = compare("=", left.contains(variable), right.contains(variable))
-            return _for_all(name, kind_of(of), both, scope)
+            return _for_all(name, kind_of(type_), both, scope)
         case MapCode(), MapCode():
-            assert isinstance(of, MapType)
-            name, variable = _allocate_variable(of.key.kind, scope)
+            assert isinstance(type_, MapType)
+            name, variable = _allocate_variable(type_.key.kind, scope)
             return _for_all(
                 name,
-                of.key.kind,
-                translate_equality(left.entry(variable), right.entry(variable), of.value, scope),
+                type_.key.kind,
+                translate_equality(left.entry(variable), right.entry(variable), type_.value, scope),
                 scope,
             )
     raise TypeError(f"not comparable: {left} and {right}")
@@ -291,21 +291,21 @@ def _translate_arithmetic(operator: ir.Operator, left: Code, right: Code) -> Cod
             assert_never(operator)
 
 
-def _allocate_variable(kind: str, scope: Scope, wanted: str = "") -> tuple[str, Code]:
-    name = scope.names.allocate(wanted or kind[:1])
+def _allocate_variable(kind: str, scope: Scope, base_name: str = "") -> tuple[str, Code]:
+    name = scope.names.allocate(base_name or kind[:1])
     return name, Code(name)
 
 
 def _for_all(name: str, kind: str, body: Code, scope: Scope) -> Code:
     if body in (TRUE, FALSE):
         return body
-    return Code(f"forall {name}: {scope.made.kinds[kind].type} do {body.text} end", OTHER)
+    return Code(f"forall {name}: {scope.tables.kinds[kind].type} do {body.text} end", OTHER)
 
 
 def _exists(name: str, kind: str, body: Code, scope: Scope) -> Code:
     if body in (TRUE, FALSE):
         return body
-    return Code(f"exists {name}: {scope.made.kinds[kind].type} do {body.text} end", OTHER)
+    return Code(f"exists {name}: {scope.tables.kinds[kind].type} do {body.text} end", OTHER)
 
 
 # Functions -----------------------------------------------------------------------------------------------------------
@@ -316,7 +316,7 @@ def translate_size(expression: ir.Size, scope: Scope) -> Code:
 
     Counting needs a loop, so it becomes a function: one for each set expression, and one for each type of stored set.
     """
-    tables = scope.made
+    tables = scope.tables
     kind = kind_of(expression.set.type)
     elements = translate_set(expression.set, scope)
     if isinstance(expression.set, ir.Everyone):
@@ -367,15 +367,15 @@ def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
 
     The function reads the current state directly. Copies of the previous state are passed as parameters.
     """
-    tables = scope.made
+    tables = scope.tables
     names = tables.names.open_scope()
     parameters: list[str] = []
     arguments: list[str] = []
     inner: dict[int, ValueCode] = {}
 
-    def parameter(wanted: str, of: str, argument: str) -> str:
-        name = names.allocate(wanted)
-        parameters.append(f"{name}: {of}")
+    def parameter(base_name: str, type_name: str, argument: str) -> str:
+        name = names.allocate(base_name)
+        parameters.append(f"{name}: {type_name}")
         arguments.append(argument)
         return name
 
@@ -388,14 +388,14 @@ def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
         me = Code("self")
     for local in list_free_locals(tree):
         argument_value = scope.locals[local.identity]
-        of = translate_type(local.type, None, tables)
+        type_name = translate_type(local.type, None, tables)
         match argument_value:
             case Code():
-                inner[local.identity] = Code(parameter(local.name, of, argument_value.text))
+                inner[local.identity] = Code(parameter(local.name, type_name, argument_value.text))
             case OptionCode() if argument_value.place is None:
-                some = parameter(f"{local.name}_given", "boolean", argument_value.some.text)
+                is_present = parameter(f"{local.name}_given", "boolean", argument_value.is_present.text)
                 inner[local.identity] = OptionCode(
-                    Code(some), Code(parameter(local.name, of, argument_value.value.text))
+                    Code(is_present), Code(parameter(local.name, type_name, argument_value.value.text))
                 )
             case SetCode() if argument_value.place is None:
                 processes = process_constants(kind_of(local.type), tables)
@@ -409,7 +409,9 @@ def extract_parameters(tree: ir.Expression, scope: Scope) -> FunctionSignature:
                 )
             case _:
                 assert argument_value.place is not None
-                inner[local.identity] = read_variable(parameter(local.name, of, argument_value.place), local.type)
+                inner[local.identity] = read_variable(
+                    parameter(local.name, type_name, argument_value.place), local.type
+                )
     before = None
     if scope.before is not None:
         before = {}
@@ -430,7 +432,7 @@ def as_function(definition: ir.Definition) -> bool:
 
 def _translate_application(expression: ir.Apply, scope: Scope) -> ValueCode:
     """Translate a use of a definition as a function call or, if that is impossible, by inlining it."""
-    tables = scope.made
+    tables = scope.tables
     definition = tables.instance.protocol.definition(expression.definition)
     arguments = [translate_value(argument, scope) for argument in expression.arguments]
     places = [a.text if isinstance(a, Code) else getattr(a, "place", None) for a in arguments]
@@ -461,7 +463,7 @@ def declare_definition(definition: ir.Definition, tables: Tables) -> str:
             known[parameter.identity] = read_variable(parameter_name, parameter.type)
         me = None if definition.kind is None else Code("self")
         body = translate_scalar(definition.body, Scope(tables, me, known, names))
-        of = translate_type(definition.body.type, None, tables)
-        header = f"function {name}({'; '.join([*own, *parameters])}): {of};"
+        type_ = translate_type(definition.body.type, None, tables)
+        header = f"function {name}({'; '.join([*own, *parameters])}): {type_};"
         tables.functions[key] = (name, f"{header}\nbegin\n  return {body.text};\nend;\n")
     return tables.functions[key][0]

@@ -47,9 +47,11 @@ def quantify_messages(expression: MessageQuantification, body: Body, tables: Tab
         # An unordered network has no pair of messages in which one is ahead of the other.
         return TRUE if expression.quantifier is Quantifier.FORALL else FALSE
     place = f"{tables.networks[message.name]}[{sender}]" + (f"[{receiver}]" if with_receiver(message, tables) else "")
-    for position, (parameter, (_, of)) in enumerate(zip(expression.parameters, message.parameters, strict=True)):
+    for position, (parameter, (_, type_)) in enumerate(zip(expression.parameters, message.parameters, strict=True)):
         interval = interval_of(message, position, tables)
-        declared, bindings[parameter.identity] = declare_any_value(of, interval, parameter.name, message, tables, names)
+        declared, bindings[parameter.identity] = declare_any_value(
+            type_, interval, parameter.name, message, tables, names
+        )
         quantifiers += declared
         place += "".join(f"[{line.partition(':')[0]}]" for line in declared)
     present = Code(place) if tables.instance.network.is_growing_set else compare(">", Code(place), Code("0"))

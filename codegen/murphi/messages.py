@@ -36,11 +36,11 @@ def interval_of(message: Message, position: int, tables: Tables) -> tuple[int, i
     return tables.ranges.arriving.get((message.name, position), (0, 0))
 
 
-def list_index_types(of: types.Type, interval: tuple[int, int], message: Message, tables: Tables) -> list[str]:
+def list_index_types(type_: types.Type, interval: tuple[int, int], message: Message, tables: Tables) -> list[str]:
     """Return the array index types that encode a value of the type."""
-    match of:
+    match type_:
         case types.BoolType() | types.EnumType() | types.NatType() | types.IntType() | types.ProcessType():
-            return [translate_type(of, interval, tables)]
+            return [translate_type(type_, interval, tables)]
         case types.OptionType(inner):
             return ["boolean", *list_index_types(inner, interval, message, tables)]
         case types.SetType(types.ProcessType(kind)):
@@ -48,9 +48,9 @@ def list_index_types(of: types.Type, interval: tuple[int, int], message: Message
         case types.MapType(types.ProcessType(kind), inner):
             return list_index_types(inner, interval, message, tables) * len(constants_of(kind, message, tables))
         case types.NumberType():
-            raise TypeError(f"no type of an argument: {of}")
+            raise TypeError(f"no type of an argument: {type_}")
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def constants_of(kind: str, message: Message, tables: Tables) -> list[str]:
@@ -63,21 +63,21 @@ def constants_of(kind: str, message: Message, tables: Tables) -> list[str]:
 
 
 def declare_any_value(
-    of: types.Type, interval: tuple[int, int], wanted: str, message: Message, tables: Tables, names: Names
+    type_: types.Type, interval: tuple[int, int], base_name: str, message: Message, tables: Tables, names: Names
 ) -> tuple[Lines, ValueCode]:
     """Declare variables that range over all values of a type, in index order, and return them with their value."""
-    match of:
+    match type_:
         case types.OptionType(inner):
-            some = names.allocate(f"{wanted}_given")
-            declared, content = declare_any_value(inner, interval, wanted, message, tables, names)
+            is_present = names.allocate(f"{base_name}_given")
+            declared, content = declare_any_value(inner, interval, base_name, message, tables, names)
             assert isinstance(content, Code)
-            return [f"{some}: boolean", *declared], OptionCode(Code(some), content)
+            return [f"{is_present}: boolean", *declared], OptionCode(Code(is_present), content)
         case types.SetType(types.ProcessType(kind)):
-            flags = [(c, names.allocate(f"{wanted}_has_{c}")) for c in constants_of(kind, message, tables)]
+            flags = [(c, names.allocate(f"{base_name}_has_{c}")) for c in constants_of(kind, message, tables)]
             return [f"{name}: boolean" for _, name in flags], build_set([(c, Code(name)) for c, name in flags])
         case types.MapType(types.ProcessType(kind), inner):
             constants = constants_of(kind, message, tables)
-            parts = [declare_any_value(inner, interval, f"{wanted}_{c}", message, tables, names) for c in constants]
+            parts = [declare_any_value(inner, interval, f"{base_name}_{c}", message, tables, names) for c in constants]
 
             def entry(x: Code) -> ValueCode:
                 result = parts[-1][1]
@@ -94,7 +94,7 @@ def declare_any_value(
             | types.NumberType()
             | types.ProcessType()
         ):
-            name = names.allocate(wanted)
-            return [f"{name}: {translate_type(of, interval, tables)}"], Code(name)
+            name = names.allocate(base_name)
+            return [f"{name}: {translate_type(type_, interval, tables)}"], Code(name)
         case _:
-            assert_never(of)
+            assert_never(type_)

@@ -84,18 +84,20 @@ def allocate_names(instance: Instance, symmetry: bool) -> Tables:
         for kind, size in zip(protocol.kinds, instance.sizes, strict=True)
         if symmetry and not kind.ordered and size > 1
     )
-    made = Tables(instance, symmetric, infer_ranges(instance), Names(KEYWORDS.split()))
-    names = made.names
+    tables = Tables(instance, symmetric, infer_ranges(instance), Names(KEYWORDS.split()))
+    names = tables.names
     for kind in protocol.kinds:
-        made.kinds[kind.name] = KindNames(names.allocate(kind.name), "", {}, {}, None, None, "", "")
-    for of in list_enumerations(protocol):
-        made.enum_types[of.values] = ""
-        for value in of.values:
-            made.enum_values.setdefault(value, names.allocate(value))
-    for of in list_enumerations(protocol):
-        made.enum_types[of.values] = names.allocate(f"{enumeration_owner(protocol, of)}_type")
+        tables.kinds[kind.name] = KindNames(
+            names.allocate(kind.name), states="", fields={}, armed={}, up=None, led=None, states_type="", state_type=""
+        )
+    for type_ in list_enumerations(protocol):
+        tables.enum_types[type_.values] = ""
+        for value in type_.values:
+            tables.enum_values.setdefault(value, names.allocate(value))
+    for type_ in list_enumerations(protocol):
+        tables.enum_types[type_.values] = names.allocate(f"{enumeration_owner(protocol, type_)}_type")
     for kind in protocol.kinds:
-        kind_names = made.kinds[kind.name]
+        kind_names = tables.kinds[kind.name]
         kind_names.states = names.allocate(_pluralize(kind.name))
         kind_names.states_type = names.allocate(f"all_{kind_names.states}")
         kind_names.state_type = names.allocate(f"{kind.name}_state")
@@ -107,8 +109,8 @@ def allocate_names(instance: Instance, symmetry: bool) -> Tables:
         kind_names.up = fields.allocate("up") if may_be_down(instance.faults, kind.name) else None
         leads = protocol.leader is not None and protocol.leader.kind == kind.name
         kind_names.led = fields.allocate("led") if leads else None
-    made.broadcast_only = broadcast_only(instance)
-    return made
+    tables.broadcast_only = broadcast_only(instance)
+    return tables
 
 
 def _pluralize(name: str) -> str:
@@ -118,13 +120,13 @@ def _pluralize(name: str) -> str:
 # Types ---------------------------------------------------------------------------------------------------------------
 
 
-def translate_type(of: types.Type, interval: tuple[int, int] | None, tables: Tables) -> str:
+def translate_type(type_: types.Type, interval: tuple[int, int] | None, tables: Tables) -> str:
     """Return the Murphi type that stores a value. Numbers lie in `interval`, or in the global range if it is None."""
-    match of:
+    match type_:
         case types.BoolType():
             return "boolean"
         case types.EnumType():
-            return tables.enum_types[of.values]
+            return tables.enum_types[type_.values]
         case types.NatType() | types.IntType() | types.NumberType():
             return "number" if interval is None else f"{interval[0]}..{interval[1]}"
         case types.ProcessType(kind):
@@ -141,14 +143,14 @@ def translate_type(of: types.Type, interval: tuple[int, int] | None, tables: Tab
             wanted = f"{tables.kinds[kind].type}_to_{plain}"
             return _declare_array_type(wanted, f"array [{tables.kinds[kind].type}] of {entry}", tables)
         case _:
-            assert_never(of)
-    raise TypeError(f"no type of a place: {of}")
+            assert_never(type_)
+    raise TypeError(f"no type of a place: {type_}")
 
 
-def _declare_array_type(wanted: str, text: str, tables: Tables) -> str:
+def _declare_array_type(base_name: str, text: str, tables: Tables) -> str:
     """Return the name of an array type. Equal types share a name, so that their values can be assigned and passed."""
     if text not in tables.complex_types:
-        name = tables.names.allocate(wanted)
+        name = tables.names.allocate(base_name)
         tables.complex_types[text] = name
         tables.declared_types[name] = text
     return tables.complex_types[text]

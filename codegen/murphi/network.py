@@ -69,33 +69,33 @@ def _apply_at_index(entries: Entries, prefix: str, then: Callable[[str], Lines],
     """Return the lines that apply `then` to the element of the array `prefix` that the entries index."""
     if not entries:
         return then(prefix)
-    (of, argument_value, interval), *rest = entries
-    made = body.made
-    match of:
+    (type_, argument_value, interval), *rest = entries
+    tables = body.tables
+    match type_:
         case types.OptionType(inner):
             option = OptionCode(TRUE, argument_value) if isinstance(argument_value, Code) else argument_value
             assert isinstance(option, OptionCode)
             some: Lines = []
-            if option.some != FALSE:
+            if option.is_present != FALSE:
                 some = _apply_at_index([(inner, option.value, interval), *rest], f"{prefix}[true]", then, message, body)
-            if option.some == TRUE:
+            if option.is_present == TRUE:
                 return some
             # `none` has no index of its own, so it is stored at every index, which permutations preserve.
             name = body.names.allocate("any")
-            every = translate_type(inner, interval, made)
+            every = translate_type(inner, interval, tables)
             none = _apply_at_index(rest, f"{prefix}[false][{name}]", then, message, body)
             none = [f"for {name}: {every} do", *indent_lines(none), "end;"]
-            if option.some == FALSE:
+            if option.is_present == FALSE:
                 return none
-            return [f"if {option.some.text} then", *indent_lines(some), "else", *indent_lines(none), "end;"]
+            return [f"if {option.is_present.text} then", *indent_lines(some), "else", *indent_lines(none), "end;"]
         case types.SetType(types.ProcessType(kind)):
             assert isinstance(argument_value, SetCode)
-            inside = "".join(f"[{argument_value.contains(Code(c)).text}]" for c in constants_of(kind, message, made))
+            inside = "".join(f"[{argument_value.contains(Code(c)).text}]" for c in constants_of(kind, message, tables))
             return _apply_at_index(rest, prefix + inside, then, message, body)
         case types.MapType(types.ProcessType(kind), inner):
             assert isinstance(argument_value, MapCode)
             each: Entries = [
-                (inner, argument_value.entry(Code(c)), interval) for c in constants_of(kind, message, made)
+                (inner, argument_value.entry(Code(c)), interval) for c in constants_of(kind, message, tables)
             ]
             return _apply_at_index([*each, *rest], prefix, then, message, body)
         case (
@@ -109,7 +109,7 @@ def _apply_at_index(entries: Entries, prefix: str, then: Callable[[str], Lines],
             assert isinstance(argument_value, Code)
             return _apply_at_index(rest, f"{prefix}[{argument_value.text}]", then, message, body)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 # Declarations --------------------------------------------------------------------------------------------------------
@@ -134,7 +134,7 @@ def declare_network(tables: Tables) -> dict[str, str]:
             )
     if not instance.network.is_growing_set:
         for sender, receiver in list_links(instance.protocol):
-            of = (
+            type_ = (
                 f"0..{compute_link_capacity(tables.instance)}"
                 if instance.network.reordering
                 else _declare_queue_type(sender, receiver, tables)
@@ -142,7 +142,7 @@ def declare_network(tables: Tables) -> dict[str, str]:
             prefix = "load" if instance.network.reordering else "link"
             name = tables.names.allocate(f"{prefix}_{sender}_{receiver}")
             tables.networks[link_of(sender, receiver)] = name
-            text = f"array [{tables.kinds[sender].type}] of array [{tables.kinds[receiver].type}] of {of}"
+            text = f"array [{tables.kinds[sender].type}] of array [{tables.kinds[receiver].type}] of {type_}"
             variables[name] = _declare_network_type(name, text, tables)
     return variables
 
@@ -163,9 +163,9 @@ def _declare_queue_type(sender: str, receiver: str, tables: Tables) -> str:
     tables.declared_types[tags] = "enum { " + ", ".join(tables.tags[m.name] for m in carried) + " }"
     fields = [f"message: {tags};"]
     for message in carried:
-        for position, (name, of) in enumerate(message.parameters):
-            held = translate_type(of, interval_of(message, position, tables), tables)
-            fields.append(f"{field_of(message.name, name)}: {held};")
+        for position, (name, type_) in enumerate(message.parameters):
+            field_type = translate_type(type_, interval_of(message, position, tables), tables)
+            fields.append(f"{field_of(message.name, name)}: {field_type};")
     packet = tables.names.allocate(f"packet_{sender}_{receiver}")
     tables.declared_types[packet] = "record\n" + "".join(f"    {line}\n" for line in fields) + "  end"
     queue = tables.names.allocate(f"queue_{sender}_{receiver}")
@@ -220,25 +220,25 @@ def emit_send_procedure(message: Message, tables: Tables) -> str:
     ends = [f"self: {tables.kinds[message.sender].type}"]
     if has_receiver:
         ends.append(f"target: {tables.kinds[message.receiver].type}")
-    named = [(body.names.allocate(name), of) for name, of in message.parameters]
+    named = [(body.names.allocate(name), type_) for name, type_ in message.parameters]
     lines: Lines = []
     beyond: list[Code] = []
     too_large: list[Code] = []
     entries: Entries = []
-    for position, ((name, of), (declared, _)) in enumerate(zip(named, message.parameters, strict=True)):
-        argument_value = read_variable(name, of)
+    for position, ((name, type_), (declared, _)) in enumerate(zip(named, message.parameters, strict=True)):
+        argument_value = read_variable(name, type_)
         sent = tables.ranges.sent.get((message.name, position), (0, 0))
-        held = interval_of(message, position, tables)
+        interval = interval_of(message, position, tables)
         if isinstance(argument_value, Code | OptionCode):
             reason = f"{message.name}: {declared} is out of its range"
-            lines += emit_range_check(argument_value, of, sent, reason, message.span)
+            lines += emit_range_check(argument_value, type_, sent, reason, message.span)
             cap = instance.caps.arguments.get((message.name, position))
-            if cap is not None and isinstance(types.find_numeric_type(of), types.NatType):
+            if cap is not None and isinstance(types.find_numeric_type(type_), types.NatType):
                 if sent[1] > cap:
                     beyond.append(_exceeds(argument_value, cap))
-                if sent[1] > held[1]:
-                    too_large.append(_exceeds(argument_value, held[1]))
-        entries.append((of, argument_value, held))
+                if sent[1] > interval[1]:
+                    too_large.append(_exceeds(argument_value, interval[1]))
+        entries.append((type_, argument_value, interval))
     store_it = _enqueue(message, entries, body)
     if beyond and beyond == too_large:
         lines += [f"if {any_of(beyond).text} then", "  beyond := true;", "else", *indent_lines(store_it), "end;"]
@@ -255,31 +255,31 @@ def emit_send_procedure(message: Message, tables: Tables) -> str:
 
 def _exceeds(argument_value: Code | OptionCode, cap: int) -> Code:
     if isinstance(argument_value, OptionCode):
-        return all_of((argument_value.some, compare(">", argument_value.value, Code(str(cap)))))
+        return all_of((argument_value.is_present, compare(">", argument_value.value, Code(str(cap)))))
     return compare(">", argument_value, Code(str(cap)))
 
 
 def _enqueue(message: Message, entries: Entries, body: Body) -> Lines:
-    made = body.made
-    instance = made.instance
-    ends = "[self][target]" if with_receiver(message, made) else "[self]"
+    tables = body.tables
+    instance = tables.instance
+    ends = "[self][target]" if with_receiver(message, tables) else "[self]"
     if instance.network.is_growing_set:
         return _apply_at_index(
-            entries, made.networks[message.name] + ends, lambda place: [f"{place} := true;"], message, body
+            entries, tables.networks[message.name] + ends, lambda place: [f"{place} := true;"], message, body
         )
-    link = f"{made.networks[link_of(message.sender, message.receiver)]}{ends}"
+    link = f"{tables.networks[link_of(message.sender, message.receiver)]}{ends}"
     length = link if instance.network.reordering else f"{link}.length"
     if instance.network.reordering:
-        network = made.networks[message.name]
+        network = tables.networks[message.name]
         inner = _apply_at_index(entries, network + ends, lambda place: [f"{place} := {place} + 1;"], message, body)
         inner = [f"{length} := {length} + 1;", *inner]
     else:
         slot = f"{link}.slot[{length}]"
-        inner = [f"{length} := {length} + 1;", f"{slot}.message := {made.tags[message.name]};"]
-        for (name, _), (of, argument_value, _) in zip(message.parameters, entries, strict=True):
-            inner += store(f"{slot}.{field_of(message.name, name)}", of, argument_value, body)
+        inner = [f"{length} := {length} + 1;", f"{slot}.message := {tables.tags[message.name]};"]
+        for (name, _), (type_, argument_value, _) in zip(message.parameters, entries, strict=True):
+            inner += store(f"{slot}.{field_of(message.name, name)}", type_, argument_value, body)
     return [
-        f"if {length} = {compute_link_capacity(made.instance)} then",
+        f"if {length} = {compute_link_capacity(tables.instance)} then",
         "  beyond := true;",
         "else",
         *indent_lines(inner),
@@ -292,62 +292,62 @@ def _enqueue(message: Message, entries: Entries, body: Body) -> Lines:
 
 def build_arrival(message: Message, body: Body, sender: str, keep: bool, wanted: list[str] | None = None) -> Arrival:
     """Describe the delivery of a message from `sender` to `self`. With `keep`, the message also stays in flight."""
-    made = body.made
-    instance = made.instance
-    if not uses_message_arrays(made):
+    tables = body.tables
+    instance = tables.instance
+    if not uses_message_arrays(tables):
         return _receive_from_queue(message, body, sender, keep, wanted)
     quantifiers: Lines = []
     entries: Entries = []
-    for number, (name, of) in enumerate(message.parameters):
-        interval = interval_of(message, number, made)
+    for number, (name, type_) in enumerate(message.parameters):
+        interval = interval_of(message, number, tables)
         declared, content = declare_any_value(
-            of, interval, wanted[number] if wanted else name, message, made, body.names
+            type_, interval, wanted[number] if wanted else name, message, tables, body.names
         )
         quantifiers += declared
-        entries.append((of, content, interval))
-    network = made.networks[message.name]
-    ends = f"[{sender}][self]" if with_receiver(message, made) else f"[{sender}]"
+        entries.append((type_, content, interval))
+    network = tables.networks[message.name]
+    ends = f"[{sender}][self]" if with_receiver(message, tables) else f"[{sender}]"
     place = network + ends + "".join(f"[{q.split(':')[0]}]" for q in quantifiers)
     taken: Lines = []
     if instance.network.is_growing_set:
         present = Code(place)
-        if not with_receiver(message, made) and message.sender == message.receiver:
+        if not with_receiver(message, tables) and message.sender == message.receiver:
             present = all_of((present, compare("!=", Code("self"), Code(sender))))
     else:
         present = compare(">", Code(place), Code("0"))
-        load = f"{made.networks[link_of(message.sender, message.receiver)]}{ends}"
+        load = f"{tables.networks[link_of(message.sender, message.receiver)]}{ends}"
         taken = [f"{load} := {load} - 1;"]
         taken += _apply_at_index(entries, network + ends, lambda at: [f"{at} := {at} - 1;"], message, body)
     arguments: list[ValueCode] = []
     prelude: Lines = []
-    for (name, _), (of, content, _) in zip(message.parameters, entries, strict=True):
-        if isinstance(of, types.SetType | types.MapType):
-            copy = body.declare(name, of)
-            prelude += store(copy, of, content, body)
-            content = read_variable(copy, of)
+    for (name, _), (type_, content, _) in zip(message.parameters, entries, strict=True):
+        if isinstance(type_, types.SetType | types.MapType):
+            copy = body.declare(name, type_)
+            prelude += store(copy, type_, content, body)
+            content = read_variable(copy, type_)
         arguments.append(content)
     pairs = tuple((q.split(": ")[0], q.split(": ")[1]) for q in quantifiers)
     return Arrival(pairs, present, [] if keep else taken, prelude, tuple(arguments))
 
 
 def _receive_from_queue(message: Message, body: Body, sender: str, keep: bool, wanted: list[str] | None) -> Arrival:
-    made = body.made
-    link = f"{made.networks[link_of(message.sender, message.receiver)]}[{sender}][self]"
+    tables = body.tables
+    link = f"{tables.networks[link_of(message.sender, message.receiver)]}[{sender}][self]"
     head = f"{link}.slot[1]"
     present = all_of(
         (
             compare(">", Code(f"{link}.length"), Code("0")),
-            compare("=", Code(f"{head}.message"), Code(made.tags[message.name])),
+            compare("=", Code(f"{head}.message"), Code(tables.tags[message.name])),
         )
     )
     prelude: Lines = []
     arguments: list[ValueCode] = []
-    for number, (name, of) in enumerate(message.parameters):
-        copy = body.declare(wanted[number] if wanted else name, of)
-        argument_value = read_variable(f"{head}.{field_of(message.name, name)}", of)
-        prelude += store(copy, of, argument_value, body)
-        arguments.append(read_variable(copy, of))
-    take = [] if keep else [f"{made.drops[message.sender, message.receiver]}({sender}, self, 1);"]
+    for number, (name, type_) in enumerate(message.parameters):
+        copy = body.declare(wanted[number] if wanted else name, type_)
+        argument_value = read_variable(f"{head}.{field_of(message.name, name)}", type_)
+        prelude += store(copy, type_, argument_value, body)
+        arguments.append(read_variable(copy, type_))
+    take = [] if keep else [f"{tables.drops[message.sender, message.receiver]}({sender}, self, 1);"]
     return Arrival((), present, take, prelude, tuple(arguments))
 
 
@@ -387,7 +387,7 @@ def emit_loss_rules(tables: Tables, finish: Lines, declarations: Lines, begin: L
             body = Body(tables, message.receiver, tables.names.open_scope())
             delivery = build_arrival(message, body, "origin", keep=False)
             ends = [f"origin: {tables.kinds[message.sender].type}", f"self: {tables.kinds[message.receiver].type}"]
-            ends += [f"{name}: {of}" for name, of in delivery.quantifiers]
+            ends += [f"{name}: {type_name}" for name, type_name in delivery.quantifiers]
             rule(f"lose {message.name}", ends, delivery.present.text, delivery.take)
         return "\n".join(texts)
     for sender, receiver in list_links(tables.instance.protocol):

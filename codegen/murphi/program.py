@@ -56,8 +56,8 @@ def export_murphi(instance: Instance, symmetry: bool = False) -> str:
     refuse_what_no_export_has(instance.protocol)
     refuse_founders(instance.protocol)
     refuse_constants(instance.protocol)
-    made = allocate_names(instance, symmetry)
-    module = Module(made, {})
+    tables = allocate_names(instance, symmetry)
+    module = Module(tables, {})
     declare_state(module)
     declare_calls(module)
     write_procedures(module)
@@ -69,7 +69,7 @@ def export_murphi(instance: Instance, symmetry: bool = False) -> str:
     add_tick_rule(module)
     if not instance.network.is_growing_set and instance.network.loss:
         declarations, begin = emit_state_copy(module)
-        module.rules.append(emit_loss_rules(made, finish(module, None), declarations, begin))
+        module.rules.append(emit_loss_rules(tables, finish(module, None), declarations, begin))
     checks = [*_render_spec_properties(module), *_render_standard_properties(module)]
     if module.judged:
         module.procedures.append(_check_step(module))
@@ -78,19 +78,19 @@ def export_murphi(instance: Instance, symmetry: bool = False) -> str:
 
 def raise_empty(instance: Instance, kind: ProcessKind) -> None:
     """Raise `InexpressibleError` for a process type that has no processes."""
-    made = allocate_names(instance, False)
-    raise made.refuse(
+    tables = allocate_names(instance, False)
+    raise tables.refuse(
         f"`{kind.name}`", "the check has no process of this type, and Murphi has no empty types", kind.span
     )
 
 
 def _render_start_state(module: Module) -> str:
-    made, protocol = module.made, module.instance.protocol
-    body = Body(made, protocol.kinds[0].name, made.names.open_scope())
+    tables, protocol = module.tables, module.instance.protocol
+    body = Body(tables, protocol.kinds[0].name, tables.names.open_scope())
     lines: Lines = []
     for kind in protocol.kinds:
-        kind_names = made.kinds[kind.name]
-        kind_body = Body(made, kind.name, body.names)
+        kind_names = tables.kinds[kind.name]
+        kind_body = Body(tables, kind.name, body.names)
         inner: Lines = []
         for variable in kind.variables:
             inner += emit_initial_value(
@@ -99,16 +99,16 @@ def _render_start_state(module: Module) -> str:
         inner += [f"{kind_names.states}[self].{kind_names.armed[timer.name]} := false;" for timer in kind.timers]
         inner += [f"{kind_names.states}[self].{kind_names.up} := true;"] if kind_names.up is not None else []
         if kind_names.led is not None:
-            low, high = made.ranges.token
+            low, high = tables.ranges.token
             led = f"{kind_names.states}[self].{kind_names.led}[any_token] := false;"
             inner += [f"for any_token: {low}..{high} do", f"  {led}", "end;"]
         inner = inner or [f"{kind_names.states}[self].nothing := false;"]
         lines += [f"for self: {kind_names.type} do", *indent_lines(inner), "end;"]
-    lines += emit_empty_network(made)
+    lines += emit_empty_network(tables)
     for (first, second), apart in module.apart.items():
         lines += [
-            f"for origin: {made.kinds[first].type} do",
-            f"  for target: {made.kinds[second].type} do",
+            f"for origin: {tables.kinds[first].type} do",
+            f"  for target: {tables.kinds[second].type} do",
             f"    {apart}[origin][target] := false;",
             "  end;",
             "end;",
@@ -117,11 +117,11 @@ def _render_start_state(module: Module) -> str:
     for kind in protocol.kinds:
         called_start = call_of(module, "start", kind.name)
         if called_start:
-            lines += [f"for self: {made.kinds[kind.name].type} do", *indent_lines(called_start), "end;"]
+            lines += [f"for self: {tables.kinds[kind.name].type} do", *indent_lines(called_start), "end;"]
     # Initialization runs even if it exceeds a bound.
     lines += ["beyond := false;"] if module.can_pass_bounds else []
     if protocol.leader is not None:
-        loop = f"for self: {made.kinds[protocol.leader.kind].type} do"
+        loop = f"for self: {tables.kinds[protocol.leader.kind].type} do"
         lines += [loop, f"  {module.remembered}(self);", "end;"]
     return format_body('startstate "start"', body, lines)
 
@@ -143,8 +143,8 @@ def _render_spec_properties(module: Module) -> list[str]:
     texts = []
     for prop in select_properties(module.instance.protocol, *IN_EVERY_STATE, PropertyKind.REACHABLE):
         keyword = "cover" if prop.kind is PropertyKind.REACHABLE else "invariant"
-        comment = quote_source(prop.span, module.made)
-        text = _translate_property(prop, module.made).text
+        comment = quote_source(prop.span, module.tables)
+        text = _translate_property(prop, module.tables).text
         texts.append(f'{comment}{keyword} "{prop.name}"\n  {text};\n')
     return texts
 
@@ -154,30 +154,30 @@ def _check_step(module: Module) -> str:
 
     A property is not checked on a step that changes nothing that it reads.
     """
-    made, protocol = module.made, module.instance.protocol
+    tables, protocol = module.tables, module.instance.protocol
     before = {
-        kind.name: module.copies[made.kinds[kind.name].states]
+        kind.name: module.copies[tables.kinds[kind.name].states]
         for kind in protocol.kinds
-        if made.kinds[kind.name].states in module.judging
+        if tables.kinds[kind.name].states in module.compared_variables
     }
-    body = Body(made, protocol.kinds[0].name, made.names.open_scope())
+    body = Body(tables, protocol.kinds[0].name, tables.names.open_scope())
     lines: Lines = []
     for prop in select_properties(protocol, PropertyKind.STEP):
         places = sorted(reads_of_step(protocol, prop))
         changed = any_of(_has_changed(kind, place, before, body) for kind, place in places)
         if changed != FALSE:
-            lines += [line for line in quote_source(prop.span, made).split("\n") if line]
+            lines += [line for line in quote_source(prop.span, tables).split("\n") if line]
             lines += [f"if {changed.text} then"]
-            lines += [f'  assert {_translate_property(prop, made, before).text} "{prop.name}";', "end;"]
-    parameters = "; ".join(f"var {module.copies[name]}: {module.state[name]}" for name in module.judging)
+            lines += [f'  assert {_translate_property(prop, tables, before).text} "{prop.name}";', "end;"]
+    parameters = "; ".join(f"var {module.copies[name]}: {module.state[name]}" for name in module.compared_variables)
     return format_body(f"procedure {module.judged}({parameters});", body, lines)
 
 
 def _has_changed(kind: str, place: str, before: dict[str, str], body: Body) -> Code:
     """Return the condition that a step changed a given variable, timer or `up` flag in some process of a type."""
-    made = body.made
-    kind_names = made.kinds[kind]
-    declared = next((v for v in made.instance.protocol.kind(kind).variables if v.name == place), None)
+    tables = body.tables
+    kind_names = tables.kinds[kind]
+    declared = next((v for v in tables.instance.protocol.kind(kind).variables if v.name == place), None)
     field = kind_names.fields[place] if declared is not None else kind_names.armed.get(place, kind_names.up)
     if field is None:
         return FALSE
@@ -185,7 +185,7 @@ def _has_changed(kind: str, place: str, before: dict[str, str], body: Body) -> C
     old, new = f"{before[kind]}[{name}].{field}", f"{kind_names.states}[{name}].{field}"
     differs = Code(f"{old} != {new}")
     if declared is not None and isinstance(declared.type, OptionType):
-        scope = Scope(made, None, {}, body.names)
+        scope = Scope(tables, None, {}, body.names)
         differs = negate(
             translate_equality(
                 read_variable(old, declared.type), read_variable(new, declared.type), declared.type, scope
@@ -195,13 +195,13 @@ def _has_changed(kind: str, place: str, before: dict[str, str], body: Body) -> C
 
 
 def _render_standard_properties(module: Module) -> list[str]:
-    made, protocol = module.made, module.instance.protocol
+    tables, protocol = module.tables, module.instance.protocol
     leader = protocol.leader
     if leader is None:
         return []
-    kind_names = made.kinds[leader.kind]
-    leads, token = made.functions["leads"][0], made.functions["token"][0]
-    low, high = made.ranges.token
+    kind_names = tables.kinds[leader.kind]
+    leads, token = tables.functions["leads"][0], tables.functions["token"][0]
+    low, high = tables.ranges.token
     led = f"{kind_names.states}[%s].{kind_names.led}[t]"
     texts = [
         f"""-- No two processes have ever been leaders with the same token.
@@ -218,7 +218,7 @@ invariant "token_never_goes_backwards"
 """,
     ]
     if leader.elected_by is not None:
-        scope = Scope(made, Code("self"), {}, made.names.open_scope())
+        scope = Scope(tables, Code("self"), {}, tables.names.open_scope())
         assert isinstance(leader.elected_by.type, SetType)
         kind = leader.elected_by.type.of.kind
         quorum = quorum_name(protocol, kind)
@@ -242,18 +242,18 @@ invariant "leader_holds_quorum"
 
 
 def _assemble(module: Module, start: str, checks: list[str]) -> str:
-    made, instance = module.made, module.instance
-    types = ["type", f"  number: {made.ranges.all[0]}..{made.ranges.all[1]};"]
+    tables, instance = module.tables, module.instance
+    types = ["type", f"  number: {tables.ranges.all[0]}..{tables.ranges.all[1]};"]
     for kind, count in zip(instance.protocol.kinds, instance.sizes, strict=True):
-        of = f"scalarset({count})" if kind.name in made.symmetric else f"0..{count - 1}"
-        types.append(f"  {made.kinds[kind.name].type}: {of};")
-    for values, name in made.enum_types.items():
-        types.append(f"  {name}: enum {{ {', '.join(made.enum_values[value] for value in values)} }};")
-    types += [f"  {name}: {text};" for name, text in made.declared_types.items()]
-    variables = ["var", *(f"  {name}: {of};" for name, of in module.state.items())]
+        type_name = f"scalarset({count})" if kind.name in tables.symmetric else f"0..{count - 1}"
+        types.append(f"  {tables.kinds[kind.name].type}: {type_name};")
+    for values, name in tables.enum_types.items():
+        types.append(f"  {name}: enum {{ {', '.join(tables.enum_values[value] for value in values)} }};")
+    types += [f"  {name}: {text};" for name, text in tables.declared_types.items()]
+    variables = ["var", *(f"  {name}: {type_name};" for name, type_name in module.state.items())]
     if module.can_pass_bounds:
         variables.append("  beyond: boolean;  -- set during a step that exceeds a bound; false in every state")
-    functions = [text for _, text in made.functions.values()]
+    functions = [text for _, text in tables.functions.values()]
     procedures = [text for text in module.procedures if text]
     parts = [_render_header(module), "\n".join(types) + "\n", "\n".join(variables) + "\n"]
     parts += [*functions, *procedures, start, *module.rules, *checks]
@@ -261,7 +261,7 @@ def _assemble(module: Module, start: str, checks: list[str]) -> str:
 
 
 def _render_header(module: Module) -> str:
-    made, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     protocol = instance.protocol
     lines = [f"The protocol `{protocol.name}` for Murphi (Rumur), generated by Oneleader from {protocol.source.name}"]
     lines += [f'"{protocol.description}"'] if protocol.description else []
@@ -270,7 +270,7 @@ def _render_header(module: Module) -> str:
     lines.append(f"network: {_describe_network(instance)}")
     caps = [f"{variable} <= {cap}" for (_, variable), cap in instance.caps.variables.items()]
     lines += [f"bounds: {', '.join(caps) or 'none'}", *describe_assumptions(instance)]
-    exact = " --symmetry-reduction exhaustive" if made.symmetric else ""
+    exact = " --symmetry-reduction exhaustive" if tables.symmetric else ""
     lines += ["", f"Run: rumur --deadlock-detection off{exact} --output model.c FILE", "     cc -O3 model.c -lpthread"]
     return format_comment("--", lines)
 

@@ -21,7 +21,7 @@ from oneleader.spec.types import IntType, MapType, NatType, OptionType, SetType
 
 def emit_state_copy(module: Module, wanted: bool = False) -> tuple[Lines, Lines]:
     """Return the declarations and assignments that save the state before a step, as far as it is needed later."""
-    names = tuple(module.copies) if wanted else module.judging
+    names = tuple(module.copies) if wanted else module.compared_variables
     declarations = [f"{module.copies[name]}: {module.state[name]};" for name in names]
     return declarations, [f"{module.copies[name]} := {name};" for name in names]
 
@@ -33,7 +33,7 @@ def finish(module: Module, kind: str | None, handlers: tuple[Handler, ...] = ())
     if leader is not None and leader.kind == kind:
         lines.append(f"{module.remembered}(self);")
     if module.judged:
-        lines.append(f"{module.judged}({', '.join(module.copies[name] for name in module.judging)});")
+        lines.append(f"{module.judged}({', '.join(module.copies[name] for name in module.compared_variables)});")
     return lines
 
 
@@ -50,7 +50,7 @@ def add_rule(
     declarations, begin = emit_state_copy(module, compares)
     body.declarations = [*declarations, *body.declarations]
     text = format_body(f'rule "{title}"\n  {condition.text}\n==>', body, [*begin, *lines])
-    quantified = "; ".join(f"{name}: {of}" for name, of in quantifiers)
+    quantified = "; ".join(f"{name}: {type_name}" for name, type_name in quantifiers)
     if quantified:
         inner = "".join(f"  {line}\n" if line else "\n" for line in text.rstrip("\n").split("\n"))
         text = f"ruleset {quantified} do\n{inner}end;\n"
@@ -89,7 +89,7 @@ def is_able(module: Module, kind: str, who: str = "self") -> Code:
 def _read_flag(module: Module, kind: str, flag: Flag, who: str) -> Code:
     match flag:
         case Flag.UP:
-            kind_names = module.made.kinds[kind]
+            kind_names = module.tables.kinds[kind]
             return TRUE if kind_names.up is None else Code(f"{kind_names.states}[{who}].{kind_names.up}")
         case Flag.PAUSED:
             return is_paused(module, kind, who)
@@ -106,7 +106,7 @@ def is_paused(module: Module, kind: str, who: str = "self") -> Code:
 
 def clock_of(module: Module, kind: str, variable: str, who: str = "self") -> str:
     """Return the Murphi location of a process's clock variable."""
-    kind_names = module.made.kinds[kind]
+    kind_names = module.tables.kinds[kind]
     return f"{kind_names.states}[{who}].{kind_names.fields[variable]}"
 
 
@@ -130,7 +130,7 @@ def emit_connectivity_test(module: Module, sender: tuple[str, str], receiver: tu
 
 
 def add_delivery_rules(module: Module, message: Message) -> None:
-    tables, network = module.made, module.instance.network
+    tables, network = module.tables, module.instance.network
     handlers = find_message_handlers(module.instance.protocol, message.name)
     if network.is_growing_set and not handlers:
         return
@@ -154,14 +154,14 @@ def add_delivery_rules(module: Module, message: Message) -> None:
             condition = all_of((condition, guard))
         else:
             lines = [*delivery.prelude, *delivery.take, *emit_dispatch(module, handlers, body, locals_of)]
-        comment = "".join(quote_source(handler.span, module.made) for handler in handlers)
+        comment = "".join(quote_source(handler.span, module.tables) for handler in handlers)
         title = f"{'duplicate' if keep else 'deliver'} {message.name}"
         lines += finish(module, message.receiver, handlers)
         add_rule(module, title, [*ends, *delivery.quantifiers], condition, body, lines, comment)
 
 
 def add_local_rules(module: Module, kind: ProcessKind) -> None:
-    tables, protocol = module.made, module.instance.protocol
+    tables, protocol = module.tables, module.instance.protocol
     kind_names = tables.kinds[kind.name]
     me = ("self", kind_names.type)
     able = is_able(module, kind.name)
@@ -171,7 +171,7 @@ def add_local_rules(module: Module, kind: ProcessKind) -> None:
         armed = f"{kind_names.states}[self].{kind_names.armed[timer.name]}"
         lines = [f"{armed} := false;", *emit_dispatch(module, handlers, body, [{} for _ in handlers])]
         lines += finish(module, kind.name, handlers)
-        comment = "".join(quote_source(handler.span, module.made) for handler in handlers)
+        comment = "".join(quote_source(handler.span, module.tables) for handler in handlers)
         condition = all_of((Code(armed), _may_fire(module, kind.name, timer.name), able))
         add_rule(module, f"timeout {timer.name}", [me], condition, body, lines, comment)
     for handlers in map(tuple, group_handlers(protocol, kind.name).values()):
@@ -182,7 +182,7 @@ def add_local_rules(module: Module, kind: ProcessKind) -> None:
         quantifiers, bindings = _quantify_input(module, handler.event, body)
         guard, lines = _run_handlers(module, handlers, body, [bindings for _ in handlers])
         lines += finish(module, kind.name, handlers)
-        comment = "".join(quote_source(each.span, module.made) for each in handlers)
+        comment = "".join(quote_source(each.span, module.tables) for each in handlers)
         add_rule(module, handler.event.name, [me, *quantifiers], all_of((able, guard)), body, lines, comment)
 
 
@@ -190,13 +190,13 @@ def _quantify_input(
     module: Module, event: OnAction | OnInput, body: Body
 ) -> tuple[list[tuple[str, str]], dict[int, ValueCode]]:
     """Return rule variables that range over all arguments of an input, and the bindings for its handlers."""
-    tables = module.made
+    tables = module.tables
     quantifiers: list[tuple[str, str]] = []
     bindings: dict[int, ValueCode] = {}
     for parameter in event.parameters if isinstance(event, OnInput) else ():
-        of = parameter.type.of if isinstance(parameter.type, OptionType) else parameter.type
-        interval = (of.low, of.high) if isinstance(of, IntType) else None
-        if isinstance(of, NatType | SetType | MapType):
+        type_ = parameter.type.of if isinstance(parameter.type, OptionType) else parameter.type
+        interval = (type_.low, type_.high) if isinstance(type_, IntType) else None
+        if isinstance(type_, NatType | SetType | MapType):
             construct = f"the input `{event.name}`"
             raise tables.refuse(construct, f"`{parameter.name}` has no finite range of values", parameter.span)
         given = None
@@ -204,6 +204,6 @@ def _quantify_input(
             given = Code(body.names.allocate(f"{parameter.name}_given"))
             quantifiers.append((given.text, "boolean"))
         name = body.names.allocate(parameter.name)
-        quantifiers.append((name, translate_type(of, interval, tables)))
+        quantifiers.append((name, translate_type(type_, interval, tables)))
         bindings[parameter.identity] = Code(name) if given is None else OptionCode(given, Code(name))
     return quantifiers, bindings

@@ -49,15 +49,15 @@ class Module:
     before a step, if those are needed.
     """
 
-    made: Tables
+    tables: Tables
     state: dict[str, str]
     copies: dict[str, str] = field(default_factory=dict)
     apart: dict[tuple[str, str], str] = field(default_factory=dict)
     counters: dict[ir.Fault, str] = field(default_factory=dict)
     judged: str = ""
-    judging: tuple[str, ...] = ()
+    compared_variables: tuple[str, ...] = ()
     """The variables whose previous values are needed to check step properties."""
-    passing: dict[str, bool] = field(default_factory=dict)
+    may_exceed_bound: dict[str, bool] = field(default_factory=dict)
     """Whether sending each message can exceed a bound."""
     remembered: str = ""
     rules: list[str] = field(default_factory=list)
@@ -70,14 +70,14 @@ class Module:
 
     @property
     def instance(self) -> Instance:
-        return self.made.instance
+        return self.tables.instance
 
 
 # The state -----------------------------------------------------------------------------------------------------------
 
 
 def declare_state(module: Module) -> None:
-    tables, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     protocol = instance.protocol
     for kind in protocol.kinds:
         kind_names = tables.kinds[kind.name]
@@ -125,7 +125,9 @@ def declare_state(module: Module) -> None:
         module.copies = {name: tables.names.allocate(f"before_{name}") for name in module.state}
     if read:
         module.judged = tables.names.allocate("check_step")
-        module.judging = tuple(tables.kinds[kind.name].states for kind in protocol.kinds if kind.name in read)
+        module.compared_variables = tuple(
+            tables.kinds[kind.name].states for kind in protocol.kinds if kind.name in read
+        )
     if protocol.leader is not None:
         module.remembered = tables.names.allocate("remember_leader")
 
@@ -137,7 +139,7 @@ def _format_comment(variable: ir.Variable) -> str:
 
 
 def declare_calls(module: Module) -> None:
-    tables = module.made
+    tables = module.tables
     for procedure in tables.instance.protocol.procedures:
         tables.procedures[procedure.name] = tables.names.allocate(procedure.name)
     for message in tables.instance.protocol.messages:
@@ -149,7 +151,7 @@ def declare_calls(module: Module) -> None:
 
 
 def emit_initial_value(variable: ir.Variable, where: str, body: Body) -> Lines:
-    tables = body.made
+    tables = body.tables
     inner = variable.type.value if isinstance(variable.type, types.MapType) else variable.type
     if isinstance(inner, types.ProcessType):
         construct = f"the initial value of `{variable.name}`"
@@ -165,11 +167,11 @@ def emit_initial_value(variable: ir.Variable, where: str, body: Body) -> Lines:
 
 
 def write_procedures(module: Module) -> None:
-    tables, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     protocol = instance.protocol
     for message in protocol.messages:
         module.procedures.append(emit_send_procedure(message, tables))
-        module.passing[message.name] = "beyond := true" in module.procedures[-1]
+        module.may_exceed_bound[message.name] = "beyond := true" in module.procedures[-1]
     if not uses_message_arrays(tables):
         module.procedures += [
             emit_drop_procedure(sender, receiver, tables) for sender, receiver in list_links(protocol)
@@ -191,7 +193,7 @@ def write_procedures(module: Module) -> None:
 
 def _render_bound_check(module: Module, kind: ir.ProcessKind) -> str:
     """Return the procedure that sets `beyond` if a process or link exceeds a bound, or "" if none can."""
-    tables, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     kind_names = tables.kinds[kind.name]
     lines: Lines = []
     body = Body(tables, kind.name, tables.names.open_scope())
@@ -199,8 +201,8 @@ def _render_bound_check(module: Module, kind: ir.ProcessKind) -> str:
         cap = instance.caps.variables.get((kind.name, variable.name))
         _, high = tables.ranges.stored.get((kind.name, variable.name), (0, 0))
         if cap is not None and isinstance(types.find_numeric_type(variable.type), types.NatType) and high > cap:
-            held = f"{kind_names.states}[self].{kind_names.fields[variable.name]}"
-            lines += [f"if {_exceeds_cap(held, variable.type, cap, body)} then", "  beyond := true;", "end;"]
+            access = f"{kind_names.states}[self].{kind_names.fields[variable.name]}"
+            lines += [f"if {_exceeds_cap(access, variable.type, cap, body)} then", "  beyond := true;", "end;"]
     if not instance.network.is_growing_set and compute_link_capacity(instance) > instance.channel:
         for sender, receiver in list_links(instance.protocol):
             link = f"{tables.networks[f'{sender} -> {receiver}']}[origin][target]"
@@ -214,14 +216,14 @@ def _render_bound_check(module: Module, kind: ir.ProcessKind) -> str:
     return format_body(f"procedure {name}(self: {kind_names.type});", body, lines)
 
 
-def _exceeds_cap(held: str, of: types.Type, cap: int, body: Body) -> str:
-    match of:
+def _exceeds_cap(held: str, type_: types.Type, cap: int, body: Body) -> str:
+    match type_:
         case types.OptionType():
             return f"!isundefined({held}) & {held} > {cap}"
         case types.MapType(types.ProcessType(kind), inner):
             key = body.names.allocate(kind[:1])
             entry = _exceeds_cap(f"{held}[{key}]", inner, cap, body)
-            return f"exists {key}: {body.made.kinds[kind].type} do {entry} end"
+            return f"exists {key}: {body.tables.kinds[kind].type} do {entry} end"
         case (
             types.BoolType()
             | types.EnumType()
@@ -233,11 +235,11 @@ def _exceeds_cap(held: str, of: types.Type, cap: int, body: Body) -> str:
         ):
             return f"{held} > {cap}"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _render_start(module: Module, kind: ir.ProcessKind) -> str:
-    tables = module.made
+    tables = module.tables
     handlers = find_start_handlers(module.instance.protocol, kind.name)
     if not handlers:
         del tables.procedures[f"start {kind.name}"]
@@ -252,7 +254,7 @@ def _render_start(module: Module, kind: ir.ProcessKind) -> str:
 
 def _render_resets(module: Module, kind: ir.ProcessKind) -> list[str]:
     """Return the procedures that reset a process's variables on a crash and on disk loss."""
-    tables, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     kind_names = tables.kinds[kind.name]
     durable, volatile = split_by_durability(kind)
     forgets = find_state_losses(instance.faults, kind.name)
@@ -276,7 +278,7 @@ def _render_resets(module: Module, kind: ir.ProcessKind) -> list[str]:
 
 
 def _render_leader_history(module: Module) -> str:
-    tables, protocol = module.made, module.instance.protocol
+    tables, protocol = module.tables, module.instance.protocol
     leader = protocol.leader
     assert leader is not None
     kind_names = tables.kinds[leader.kind]
@@ -300,7 +302,7 @@ def _render_leader_history(module: Module) -> str:
 
 
 def call_of(module: Module, what: str, kind: str, who: str = "self") -> Lines:
-    name = module.made.procedures.get(f"{what} {kind}")
+    name = module.tables.procedures.get(f"{what} {kind}")
     return [f"{name}({who});"] if name is not None else []
 
 
@@ -327,9 +329,9 @@ def emit_dispatch(
 def emit_bounds_check(module: Module, handler: ir.Handler) -> Lines:
     """Return the call that checks the bounds at the end of a handler, or no lines if it cannot exceed them."""
     assigned, _ = _collect_effects(module, handler.body)
-    ranges, caps = module.made.ranges, module.instance.caps.variables
+    ranges, caps = module.tables.ranges, module.instance.caps.variables
     # A variable that initialization may have left beyond its bound is checked after every step.
-    starts_beyond = any(ranges.kept[place][1] > cap for place, cap in caps.items() if place[0] == handler.kind)
+    starts_beyond = any(ranges.between_steps[place][1] > cap for place, cap in caps.items() if place[0] == handler.kind)
     grown = any(
         ranges.stored[place][1] > cap
         for place, cap in caps.items()
@@ -344,7 +346,7 @@ def emit_bounds_check(module: Module, handler: ir.Handler) -> Lines:
 def may_pass(module: Module, handler: ir.Handler) -> bool:
     """Return whether running a handler can exceed a bound."""
     _, sent = _collect_effects(module, handler.body)
-    return bool(emit_bounds_check(module, handler)) or any(module.passing[message] for message in sent)
+    return bool(emit_bounds_check(module, handler)) or any(module.may_exceed_bound[message] for message in sent)
 
 
 def _collect_effects(module: Module, block: tuple[ir.Statement, ...]) -> tuple[set[str], set[str]]:

@@ -22,7 +22,7 @@ from oneleader.spec.types import is_scalar, kind_of
 class Body:
     """The body of a rule or procedure under construction, with its process type and its local declarations."""
 
-    made: Tables
+    tables: Tables
     kind: str
     names: Names
     locals: dict[int, ValueCode] = field(default_factory=dict)
@@ -30,12 +30,12 @@ class Body:
 
     @property
     def scope(self) -> Scope:
-        return Scope(self.made, Code("self"), self.locals, self.names)
+        return Scope(self.tables, Code("self"), self.locals, self.names)
 
-    def declare(self, wanted: str, of: types.Type) -> str:
+    def declare(self, base_name: str, type_: types.Type) -> str:
         """Declare a local variable of a spec type, and return its name."""
-        name = self.names.allocate(wanted)
-        self.declarations.append(f"{name}: {translate_type(of, None, self.made)};")
+        name = self.names.allocate(base_name)
+        self.declarations.append(f"{name}: {translate_type(type_, None, self.tables)};")
         return name
 
 
@@ -63,7 +63,7 @@ def translate_block(these: tuple[ir.Statement, ...], body: Body) -> list[str]:
 
 
 def _translate_statement(statement: ir.Statement, body: Body) -> list[str]:
-    tables, scope = body.made, body.scope
+    tables, scope = body.tables, body.scope
     match statement:
         case ir.If():
             lines: list[str] = []
@@ -86,10 +86,10 @@ def _translate_statement(statement: ir.Statement, body: Body) -> list[str]:
         case ir.Stop(timer):
             return [f"{tables.kinds[body.kind].states}[self].{tables.kinds[body.kind].armed[timer]} := false;"]
         case ir.Let():
-            of = statement.local.type
-            place = body.declare(statement.local.name, of)
-            lines = store(place, of, translate_value(statement.value, scope), body)
-            body.locals[statement.local.identity] = read_variable(place, of)
+            type_ = statement.local.type
+            place = body.declare(statement.local.name, type_)
+            lines = store(place, type_, translate_value(statement.value, scope), body)
+            body.locals[statement.local.identity] = read_variable(place, type_)
             return lines
         case ir.For():
             return _translate_for(statement, body)
@@ -114,17 +114,17 @@ def _translate_statement(statement: ir.Statement, body: Body) -> list[str]:
 # Storing -------------------------------------------------------------------------------------------------------------
 
 
-def store(place: str, of: types.Type, what: ValueCode, body: Body) -> list[str]:
+def store(place: str, type_: types.Type, what: ValueCode, body: Body) -> list[str]:
     """Return the lines that store a value. Each entry may depend on the same entry of `place`, but on no other."""
-    match of:
+    match type_:
         case types.OptionType():
             option = OptionCode(TRUE, what) if isinstance(what, Code) else what
             assert isinstance(option, OptionCode)
-            if option.some == TRUE:
+            if option.is_present == TRUE:
                 return [f"{place} := {option.value.text};"]
-            if option.some == FALSE:
+            if option.is_present == FALSE:
                 return [f"undefine {place};"]
-            some = [f"if {option.some.text} then", f"  {place} := {option.value.text};"]
+            some = [f"if {option.is_present.text} then", f"  {place} := {option.value.text};"]
             return [*some, "else", f"  undefine {place};", "end;"]
         case types.SetType(types.ProcessType(kind)):
             assert isinstance(what, SetCode)
@@ -132,13 +132,13 @@ def store(place: str, of: types.Type, what: ValueCode, body: Body) -> list[str]:
                 return [f"{place} := {what.place};"]
             name = body.names.open_scope().allocate(kind[:1])
             contains = what.contains(Code(name))
-            loop = f"for {name}: {body.made.kinds[kind].type} do"
+            loop = f"for {name}: {body.tables.kinds[kind].type} do"
             return [loop, f"  {place}[{name}] := {contains.text};", "end;"]
         case types.MapType(types.ProcessType(kind), inner):
             assert isinstance(what, MapCode)
             name = body.names.allocate(kind[:1])
             entry = store(f"{place}[{name}]", inner, what.entry(Code(name)), body)
-            return [f"for {name}: {body.made.kinds[kind].type} do", *indent_lines(entry), "end;"]
+            return [f"for {name}: {body.tables.kinds[kind].type} do", *indent_lines(entry), "end;"]
         case (
             types.BoolType()
             | types.EnumType()
@@ -150,30 +150,30 @@ def store(place: str, of: types.Type, what: ValueCode, body: Body) -> list[str]:
             assert isinstance(what, Code)
             return [f"{place} := {what.text};"]
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def emit_range_check(
-    given: Code | OptionCode, of: types.Type, interval: tuple[int, int], reason: str, span: Span
+    given: Code | OptionCode, type_: types.Type, interval: tuple[int, int], reason: str, span: Span
 ) -> list[str]:
     """Return the lines that report an error if a number is outside its type, unless `interval` rules that out."""
-    inner = types.find_numeric_type(of)
+    inner = types.find_numeric_type(type_)
     if not exceeds_type(interval, inner):
         return []
     option = OptionCode(TRUE, given) if isinstance(given, Code) else given
-    if option.some == FALSE:
+    if option.is_present == FALSE:
         return []
     number = option.value.as_operand()
     violation = f"{number} < 0"
     if isinstance(inner, types.IntType):
         violation = f"{number} < {inner.low} | {number} > {inner.high}"
-    if option.some != TRUE:
-        violation = f"{option.some.as_operand()} & ({violation})"
+    if option.is_present != TRUE:
+        violation = f"{option.is_present.as_operand()} & ({violation})"
     return [f"if {violation} then", f"  {emit_error(reason, span)}", "end;"]
 
 
 def _assign(statement: ir.Assign, body: Body) -> list[str]:
-    tables = body.made
+    tables = body.tables
     protocol = tables.instance.protocol
     declared = protocol.kind(body.kind).variable(statement.variable).type
     stored: types.Type = declared
@@ -211,7 +211,7 @@ def _translate_key(statement: ir.Assign, stored: types.Type, lines: list[str], b
     assert statement.key is not None
     key = translate_scalar(statement.key, body.scope)
     if isinstance(stored, types.SetType) and _reads_variable(
-        inline_definitions(statement.key, body.made.instance.protocol), statement.variable
+        inline_definitions(statement.key, body.tables.instance.protocol), statement.variable
     ):
         copy = body.declare("key", types.ProcessType(kind_of(statement.key.type)))
         lines.append(f"{copy} := {key.text};")
@@ -219,12 +219,14 @@ def _translate_key(statement: ir.Assign, stored: types.Type, lines: list[str], b
     return key.text
 
 
-def _assign_set(statement: ir.Assign, of: types.SetType, place: str, body: Body) -> list[str]:
-    protocol = body.made.instance.protocol
-    own: ir.Expression = ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, of)
+def _assign_set(statement: ir.Assign, type_: types.SetType, place: str, body: Body) -> list[str]:
+    protocol = body.tables.instance.protocol
+    own: ir.Expression = ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, type_)
     if statement.key is not None:
-        held = protocol.kind(body.kind).variable(statement.variable).type
-        own = ir.Entry(ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, held), statement.key, of)
+        set_type = protocol.kind(body.kind).variable(statement.variable).type
+        own = ir.Entry(
+            ir.Read(ir.Self(types.ProcessType(body.kind)), statement.variable, set_type), statement.key, type_
+        )
     match statement.value:
         case ir.SetOperation(operator=operator, left=left, right=ir.SetOf(elements=(element,))) if left == own:
             if operator is not ir.SetOperator.INTERSECTION:
@@ -235,10 +237,10 @@ def _assign_set(statement: ir.Assign, of: types.SetType, place: str, body: Body)
     written = inline_definitions(statement.value, protocol)
     new_value = translate_set(statement.value, body.scope)
     if new_value.place is None and not _is_pointwise(written, statement.variable, own):
-        copy = body.declare(f"new_{statement.variable}", of)
-        lines = store(copy, of, new_value, body)
+        copy = body.declare(f"new_{statement.variable}", type_)
+        lines = store(copy, type_, new_value, body)
         return [*lines, f"{place} := {copy};"]
-    return store(place, of, new_value, body)
+    return store(place, type_, new_value, body)
 
 
 def _is_pointwise(tree: ir.Expression, variable: str, own: ir.Expression) -> bool:
@@ -254,7 +256,7 @@ def _is_pointwise(tree: ir.Expression, variable: str, own: ir.Expression) -> boo
 
 
 def _translate_for(statement: ir.For, body: Body) -> list[str]:
-    tables = body.made
+    tables = body.tables
     kind = kind_of(statement.domain.type)
     domain = translate_set(statement.domain, body.scope)
     lines: list[str] = []
@@ -273,9 +275,9 @@ def _translate_for(statement: ir.For, body: Body) -> list[str]:
     return [*lines, f"for {name}: {tables.kinds[kind].type} do", *indent_lines(inner), "end;"]
 
 
-def read_set(place: str, of: types.Type) -> SetCode:
+def read_set(place: str, type_: types.Type) -> SetCode:
     """Return the set that a Murphi variable holds."""
-    stored_set = read_variable(place, of)
+    stored_set = read_variable(place, type_)
     assert isinstance(stored_set, SetCode)
     return stored_set
 
@@ -288,7 +290,7 @@ def _may_assign(block: tuple[ir.Statement, ...], read: ir.Expression) -> bool:
 
 
 def _call(statement: ir.Call, body: Body) -> list[str]:
-    tables = body.made
+    tables = body.tables
     procedure = tables.instance.protocol.procedure(statement.procedure)
     lines: list[str] = []
     arguments = ["self"]
@@ -302,24 +304,25 @@ def _call(statement: ir.Call, body: Body) -> list[str]:
     return [*lines, f"{tables.procedures[procedure.name]}({', '.join(arguments)});"]
 
 
-def translate_argument(of: types.Type, given: ValueCode, wanted: str, lines: list[str], body: Body) -> str:
+def translate_argument(type_: types.Type, given: ValueCode, base_name: str, lines: list[str], body: Body) -> str:
     """Translate an argument of a procedure call, and append any setup to `lines`.
 
     A non-scalar is first copied to a variable, because a procedure must not see its argument change, and because Murphi
     can pass only variables.
     """
-    if is_scalar(of):
+    if is_scalar(type_):
         assert isinstance(given, Code | OptionCode)
         return given.value.text if isinstance(given, OptionCode) else given.text
-    copy = body.declare(wanted, of)
-    lines += store(copy, of, given, body)
+    copy = body.declare(base_name, type_)
+    lines += store(copy, type_, given, body)
     return copy
 
 
 def declare_parameters(parameters: list[tuple[str, types.Type]], body: Body) -> list[str]:
     """Return the Murphi declarations of parameters. Non-scalars are passed by reference."""
     return [
-        f"{'' if is_scalar(of) else 'var '}{name}: {translate_type(of, None, body.made)}" for name, of in parameters
+        f"{'' if is_scalar(type_) else 'var '}{name}: {translate_type(type_, None, body.tables)}"
+        for name, type_ in parameters
     ]
 
 
@@ -344,18 +347,18 @@ def _send(statement: ir.Send, body: Body) -> list[str]:
     receiver = translate_value(statement.receiver, body.scope)
     option = OptionCode(TRUE, receiver) if isinstance(receiver, Code) else receiver
     assert isinstance(option, OptionCode)
-    if option.some == FALSE:
+    if option.is_present == FALSE:
         return []
     lines: list[str] = []
     arguments = _translate_message_arguments(statement.message, statement.arguments, lines, body)
-    call = f"{body.made.senders[statement.message]}({', '.join(['self', option.value.text, *arguments])});"
-    if option.some == TRUE:
+    call = f"{body.tables.senders[statement.message]}({', '.join(['self', option.value.text, *arguments])});"
+    if option.is_present == TRUE:
         return [*lines, call]
-    return [*lines, f"if {option.some.text} then", f"  {call}", "end;"]
+    return [*lines, f"if {option.is_present.text} then", f"  {call}", "end;"]
 
 
 def _broadcast(statement: ir.Broadcast, body: Body) -> list[str]:
-    tables = body.made
+    tables = body.tables
     receiver = tables.instance.protocol.message(statement.message).receiver
     to_own_kind = receiver == body.kind
     if to_own_kind and tables.instance.size(receiver) == 1:
@@ -374,10 +377,10 @@ def _broadcast(statement: ir.Broadcast, body: Body) -> list[str]:
 def _translate_message_arguments(
     message: str, given: tuple[ir.Expression, ...], lines: list[str], body: Body
 ) -> list[str]:
-    declared = body.made.instance.protocol.message(message)
+    declared = body.tables.instance.protocol.message(message)
     return [
-        translate_argument(of, translate_value(argument, body.scope), name, lines, body)
-        for argument, (name, of) in zip(given, declared.parameters, strict=True)
+        translate_argument(type_, translate_value(argument, body.scope), name, lines, body)
+        for argument, (name, type_) in zip(given, declared.parameters, strict=True)
     ]
 
 

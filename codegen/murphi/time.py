@@ -23,7 +23,7 @@ def add_tick_rule(module: Module) -> None:
     clocks = module.instance.protocol.clocks
     if clocks is None:
         return
-    body = Body(module.made, module.instance.protocol.kinds[0].name, module.made.names.open_scope())
+    body = Body(module.tables, module.instance.protocol.kinds[0].name, module.tables.names.open_scope())
     conditions = [*_pauses_may_last(module, clocks), *_timers_may_wait(module, clocks)]
     lines = [*_advance_pauses(module, clocks), *_advance_timers(module, clocks)]
     if clocks.delay is not None:
@@ -31,15 +31,15 @@ def add_tick_rule(module: Module) -> None:
         lines += _age_messages(module, clocks.delay, body)
     condition = all_of(conditions)
     split = Code("\n  & ".join(part.text for part in conditions), condition.level) if len(conditions) > 1 else condition
-    add_rule(module, "tick", [], split, body, [*lines, *finish(module, None)])
+    add_rule(module, title="tick", quantifiers=[], condition=split, body=body, lines=[*lines, *finish(module, None)])
 
 
 def _for_all(module: Module, kind: str, condition: Code) -> Code:
-    return Code(f"(forall self: {module.made.kinds[kind].type} do {condition.text} end)")
+    return Code(f"(forall self: {module.tables.kinds[kind].type} do {condition.text} end)")
 
 
 def _for_each(module: Module, kind: str, lines: Lines) -> Lines:
-    return [f"for self: {module.made.kinds[kind].type} do", *indent_lines(lines), "end;"]
+    return [f"for self: {module.tables.kinds[kind].type} do", *indent_lines(lines), "end;"]
 
 
 # Pauses and timers ---------------------------------------------------------------------------------------------------
@@ -92,14 +92,14 @@ def _messages_may_wait(module: Module, delay: int, body: Body) -> Iterator[Code]
                 emit_connectivity_test(module, (message.sender, "origin"), (message.receiver, "target")),
             )
         )
-        if uses_message_arrays(module.made):
+        if uses_message_arrays(module.tables):
             quantifiers, place = _locate_counts(module, message, body)
             due = compare(">", Code(f"{place}[{delay}]"), Code("0"))
         else:
             link, slot = _locate_slot(module, message, "place")
             quantifiers = [f"place: 1..{compute_link_capacity(module.instance)}"]
             is_occupied = compare("<=", Code("place"), Code(f"{link}.length"))
-            has_tag = compare("=", Code(f"{slot}.message"), Code(module.made.tags[message.name]))
+            has_tag = compare("=", Code(f"{slot}.message"), Code(module.tables.tags[message.name]))
             due = all_of(
                 (is_occupied, has_tag, compare("=", Code(f"{slot}.{field_of(message.name, AGE)}"), Code(str(delay))))
             )
@@ -110,7 +110,7 @@ def _messages_may_wait(module: Module, delay: int, body: Body) -> Iterator[Code]
 
 
 def _age_messages(module: Module, delay: int, body: Body) -> Lines:
-    tables = module.made
+    tables = module.tables
     lines: Lines = []
     if uses_message_arrays(tables):
         for message in tables.instance.protocol.messages:
@@ -140,7 +140,7 @@ def _age_messages(module: Module, delay: int, body: Body) -> Lines:
 
 
 def _quantify_endpoints(module: Module, message: Message, increment: Lines) -> Lines:
-    kinds = module.made.kinds
+    kinds = module.tables.kinds
     return [f"origin: {kinds[message.sender].type}", f"target: {kinds[message.receiver].type}", *increment]
 
 
@@ -152,17 +152,19 @@ def _nest_loops(quantifiers: Lines, inner: Lines) -> Lines:
 
 def _locate_slot(module: Module, message: Message, place: str) -> tuple[str, str]:
     """Return the Murphi locations of a message's link and of one slot in its queue."""
-    link = f"{module.made.networks[link_of(message.sender, message.receiver)]}[origin][target]"
+    link = f"{module.tables.networks[link_of(message.sender, message.receiver)]}[origin][target]"
     return link, f"{link}.slot[{place}]"
 
 
 def _locate_counts(module: Module, message: Message, body: Body) -> tuple[Lines, str]:
     """Return variables that range over a message's contents, and the location of its counts, indexed by age."""
-    tables = module.made
+    tables = module.tables
     names = body.names.open_scope()
     quantifiers: Lines = []
-    for number, (name, of) in enumerate(message.parameters):
+    for number, (name, type_) in enumerate(message.parameters):
         if name != AGE:
-            quantifiers += declare_any_value(of, interval_of(message, number, tables), name, message, tables, names)[0]
+            quantifiers += declare_any_value(type_, interval_of(message, number, tables), name, message, tables, names)[
+                0
+            ]
     place = f"{tables.networks[message.name]}[origin][target]"
     return quantifiers, place + "".join(f"[{quantifier.split(':')[0]}]" for quantifier in quantifiers)

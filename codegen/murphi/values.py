@@ -16,9 +16,9 @@ from oneleader.spec.immutable import immutable
 
 @immutable
 class OptionCode:
-    """An optional value. `value` is read only if `some` holds. `place` is the variable that stores it, if any."""
+    """An optional value. `value` is read only if `is_present` holds. `place` is the variable that stores it, if any."""
 
-    some: Code
+    is_present: Code
     value: Code
     place: str | None = None
 
@@ -40,9 +40,9 @@ class MapCode:
 ValueCode = Code | OptionCode | SetCode | MapCode
 
 
-def read_variable(place: str, of: types.Type) -> ValueCode:
-    """Return the value of a Murphi variable that stores the spec type `of`."""
-    match of:
+def read_variable(place: str, type_: types.Type) -> ValueCode:
+    """Return the value of a Murphi variable that stores the spec type `type_`."""
+    match type_:
         case types.OptionType():
             return OptionCode(Code(f"!isundefined({place})"), Code(place), place)
         case types.SetType():
@@ -59,7 +59,7 @@ def read_variable(place: str, of: types.Type) -> ValueCode:
         ):
             return Code(place)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def build_set(said: list[tuple[str, Code]]) -> SetCode:
@@ -79,12 +79,12 @@ def select_value(condition: Code, yes: ValueCode, no: ValueCode) -> ValueCode:
         case ((OptionCode() | Code()), (OptionCode() | Code())):
             yes_option = OptionCode(TRUE, yes) if isinstance(yes, Code) else yes
             no_option = OptionCode(TRUE, no) if isinstance(no, Code) else no
-            some = conditional(condition, yes_option.some, no_option.some)
-            if yes_option.some == FALSE or no_option.some == FALSE:
-                if yes_option.some == FALSE:
-                    return OptionCode(all_of((negate(condition), no_option.some)), no_option.value)
-                return OptionCode(all_of((condition, yes_option.some)), yes_option.value)
-            return OptionCode(some, conditional(condition, yes_option.value, no_option.value))
+            is_present = conditional(condition, yes_option.is_present, no_option.is_present)
+            if yes_option.is_present == FALSE or no_option.is_present == FALSE:
+                if yes_option.is_present == FALSE:
+                    return OptionCode(all_of((negate(condition), no_option.is_present)), no_option.value)
+                return OptionCode(all_of((condition, yes_option.is_present)), yes_option.value)
+            return OptionCode(is_present, conditional(condition, yes_option.value, no_option.value))
         case SetCode(), SetCode():
             return SetCode(lambda x: conditional(condition, yes.contains(x), no.contains(x)))
         case MapCode(), MapCode():

@@ -36,7 +36,7 @@ def add_fault_rules(module: Module) -> None:
             case _:
                 assert_never(step)
     for kind in instance.protocol.kinds:
-        if module.made.kinds[kind.name].up is not None:
+        if module.tables.kinds[kind.name].up is not None:
             _add_process_rule(module, kind, RECOVERY)
         if is_paused(module, kind.name) != FALSE:
             _add_process_rule(module, kind, RESUMPTION)
@@ -68,15 +68,15 @@ def _add_process_rule(module: Module, kind: ProcessKind, step: ProcessStep, faul
         lines += end
     else:
         lines += finish(module, None)
-    body = Body(module.made, kind.name, module.made.names.open_scope())
+    body = Body(module.tables, kind.name, module.tables.names.open_scope())
     condition = all_of((are(module, kind.name, step.needs), is_allowed))
     add_rule(
-        module, step.name, [("self", module.made.kinds[kind.name].type)], condition, body, lines, compares=compares
+        module, step.name, [("self", module.tables.kinds[kind.name].type)], condition, body, lines, compares=compares
     )
 
 
-def _forget(module: Module, kind: ProcessKind, what: StateLoss) -> Lines:
-    match what:
+def _forget(module: Module, kind: ProcessKind, loss: StateLoss) -> Lines:
+    match loss:
         case StateLoss.NOTHING:
             return []
         case StateLoss.MEMORY:
@@ -84,13 +84,13 @@ def _forget(module: Module, kind: ProcessKind, what: StateLoss) -> Lines:
         case StateLoss.DISK:
             return [*call_of(module, "crash", kind.name), *call_of(module, "lose_disk_of", kind.name)]
         case _:
-            assert_never(what)
+            assert_never(loss)
 
 
 def _set_flag(module: Module, kind: ProcessKind, flag: Flag, truth: str) -> Lines:
     match flag:
         case Flag.UP:
-            kind_names = module.made.kinds[kind.name]
+            kind_names = module.tables.kinds[kind.name]
             return [f"{kind_names.states}[self].{kind_names.up} := {truth};"]
         case Flag.PAUSED:
             clocks = module.instance.protocol.clocks
@@ -113,7 +113,7 @@ def _split(module: Module, step: NetworkStep, fault: Fault) -> None:
     covered too.
     """
     is_allowed, count = _count_fault(module, fault)
-    tables, instance = module.made, module.instance
+    tables, instance = module.tables, module.instance
     kinds = instance.protocol.kinds
     for chosen in product(*(range(size + 1) for size in instance.sizes)):
         if not 1 <= sum(chosen) <= sum(instance.sizes) // 2:
@@ -142,7 +142,7 @@ def _split(module: Module, step: NetworkStep, fault: Fault) -> None:
 
 
 def _heal(module: Module) -> None:
-    tables = module.made
+    tables = module.tables
     body = Body(tables, module.instance.protocol.kinds[0].name, tables.names.open_scope())
     lines: Lines = []
     cut = []
@@ -159,7 +159,7 @@ def differs(one: Code, other: Code) -> Code:
 
 
 def _for_each_pair(module: Module, first: str, second: str, line: str) -> Lines:
-    kinds = module.made.kinds
+    kinds = module.tables.kinds
     return [
         f"for origin: {kinds[first].type} do",
         f"  for target: {kinds[second].type} do",

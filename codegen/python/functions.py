@@ -35,7 +35,7 @@ class FunctionNames:
     """The functions for definitions and procedures, keyed by their names in the spec."""
     handlers: Mapping[EventKey, tuple[tuple[str, ir.Handler], ...]]
     """The handlers of each event, in the order in which they are tried."""
-    asked: Mapping[EventKey, str]
+    entry_points: Mapping[EventKey, str]
     """The entry point that a node calls for each input or action."""
     taken: frozenset[str]
     """All names that the module already uses."""
@@ -52,8 +52,8 @@ def allocate_function_names(
     """Allocate a unique name for each function of a process type."""
     taken = {*OWN, *(class_name(message.name) for message in protocol.messages), *enums.values()}
 
-    def name_for(wanted: str, besides: frozenset[str] = PARAMETERS) -> str:
-        name = allocate_name(wanted, taken | besides)
+    def name_for(base_name: str, besides: frozenset[str] = PARAMETERS) -> str:
+        name = allocate_name(base_name, taken | besides)
         taken.add(name)
         return name
 
@@ -101,27 +101,29 @@ class Writer:
     names: Names
     enums: Mapping[EnumType, str]
 
-    def translate_definition(self, name: str, of: ir.Definition) -> Function:
-        parameters, inner = self.bind_parameters(of.parameters)
-        quoted = format_docstring(self.protocol, of, of.span, "Return whether the set is a majority.")
-        result = format_annotation(of.body.type, self.enums.__getitem__)
-        return Function(name, parameters, result, quoted, (f"{INDENT}return {translate_expression(of.body, inner)}",))
+    def translate_definition(self, name: str, definition: ir.Definition) -> Function:
+        parameters, inner = self.bind_parameters(definition.parameters)
+        quoted = format_docstring(self.protocol, definition, definition.span, "Return whether the set is a majority.")
+        result = format_annotation(definition.body.type, self.enums.__getitem__)
+        return Function(
+            name, parameters, result, quoted, (f"{INDENT}return {translate_expression(definition.body, inner)}",)
+        )
 
-    def translate_procedure(self, name: str, of: ir.Procedure) -> Function:
-        parameters, inner = self.bind_parameters(of.parameters)
-        quoted = format_docstring(self.protocol, of, of.span, "")
-        return Function(name, parameters, "None", quoted, tuple(translate_block(of.body, self.emission, inner)))
+    def translate_procedure(self, name: str, procedure: ir.Procedure) -> Function:
+        parameters, inner = self.bind_parameters(procedure.parameters)
+        quoted = format_docstring(self.protocol, procedure, procedure.span, "")
+        return Function(name, parameters, "None", quoted, tuple(translate_block(procedure.body, self.emission, inner)))
 
-    def translate_handler(self, name: str, of: ir.Handler) -> Function:
+    def translate_handler(self, name: str, handler: ir.Handler) -> Function:
         """Translate a handler to a function that returns whether it accepted the event."""
-        parameters, inner = self.bind_parameters(event_parameters(of.event))
+        parameters, inner = self.bind_parameters(event_parameters(handler.event))
         guard = (
             ()
-            if of.guard is None
-            else (f"{INDENT}if {translate_negation(of.guard, inner)}:", f"{INDENT * 2}return False")
+            if handler.guard is None
+            else (f"{INDENT}if {translate_negation(handler.guard, inner)}:", f"{INDENT * 2}return False")
         )
-        lines = (*guard, *translate_block(of.body, self.emission, inner), f"{INDENT}return True")
-        return Function(name, parameters, "bool", format_docstring(self.protocol, of, of.span, ""), lines)
+        lines = (*guard, *translate_block(handler.body, self.emission, inner), f"{INDENT}return True")
+        return Function(name, parameters, "bool", format_docstring(self.protocol, handler, handler.span, ""), lines)
 
     def bind_parameters(self, parameters: tuple[ir.Local, ...]) -> tuple[tuple[str, ...], Names]:
         """Return the annotated parameters, and the scope extended with them."""

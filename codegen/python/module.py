@@ -139,7 +139,7 @@ def map_python_names(protocol: Protocol) -> dict[str, PythonNames]:
     enums = enum_names(protocol)
     names: dict[str, PythonNames] = {}
     for kind in protocol.kinds:
-        asked = allocate_function_names(protocol, kind.name, _find_used_definitions(protocol, kind), enums).asked
+        asked = allocate_function_names(protocol, kind.name, _find_used_definitions(protocol, kind), enums).entry_points
         names[kind.name] = {
             "module": f"{module_name(kind.name)}.py",
             "variables": {attribute_name(variable.name): variable.name for variable in kind.variables},
@@ -159,13 +159,13 @@ def build_messages_module(protocol: Protocol, enums: Mapping[EnumType, str]) -> 
         MessageClass(
             name=class_name(message.name),
             tag=message.name,
-            declared=f"{message.name}({', '.join(f'{name}: {of}' for name, of in message.parameters)})",
+            declared=f"{message.name}({', '.join(f'{name}: {type_}' for name, type_ in message.parameters)})",
             line=message.span.line,
             sender=message.sender,
             receiver=message.receiver,
             fields=tuple(
-                Variable(attribute_name(name), format_annotation(of, enums.__getitem__))
-                for name, of in message.parameters
+                Variable(attribute_name(name), format_annotation(type_, enums.__getitem__))
+                for name, type_ in message.parameters
             ),
         )
         for message in protocol.messages
@@ -177,7 +177,7 @@ def build_messages_module(protocol: Protocol, enums: Mapping[EnumType, str]) -> 
         spec_names=spec_names(protocol),
         protocol=protocol.name,
         kinds=tuple(kind.name for kind in protocol.kinds),
-        enums={name: ", ".join(map(format_literal, of.values)) for of, name in enums.items()},
+        enums={name: ", ".join(map(format_literal, type_.values)) for type_, name in enums.items()},
         messages=messages,
         classes={message.tag: message.name for message in messages},
     )
@@ -247,14 +247,14 @@ def _build_variables(kind: ir.ProcessKind, enums: Mapping[EnumType, str]) -> Ite
     """Yield the fields of a process's state. A map starts with the same value for every process."""
     for variable in kind.variables:
         initial = format_literal(variable.initial)
-        of = variable.type
-        if isinstance(of, MapType):
-            initial = f'({initial},) * len(everyone["{of.key.kind}"])'
+        type_ = variable.type
+        if isinstance(type_, MapType):
+            initial = f'({initial},) * len(everyone["{type_.key.kind}"])'
         elif variable.founders:
             initial = f'everyone["{FOUNDERS}"]'
         yield Variable(
             attribute_name(variable.name),
-            format_annotation(of, enums.__getitem__),
+            format_annotation(type_, enums.__getitem__),
             initial,
             variable.durable,
             variable.given is not None,
@@ -262,7 +262,7 @@ def _build_variables(kind: ir.ProcessKind, enums: Mapping[EnumType, str]) -> Ite
 
 
 def _build_entry_points(kind: ir.ProcessKind, functions: FunctionNames, writer: Writer) -> Iterator[EntryPoint]:
-    for event, name in functions.asked.items():
+    for event, name in functions.entry_points.items():
         parameters, _ = writer.bind_parameters(event_parameters(functions.handlers[event][0][1].event))
         calls = functions.emit_dispatch(event, *(parameter.split(":")[0] for parameter in parameters))
         about = (
@@ -286,8 +286,8 @@ def _build_tables(kind: ir.ProcessKind, received: Iterable[ir.Message], function
         },
         given={attribute_name(variable.name): _format_given(variable) for variable in kind.variables if variable.given},
         arguments=_format_accepted_arguments(functions),
-        inputs={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is ir.OnInput},
-        actions={spec_name: name for (sort, spec_name), name in functions.asked.items() if sort is ir.OnAction},
+        inputs={spec_name: name for (sort, spec_name), name in functions.entry_points.items() if sort is ir.OnInput},
+        actions={spec_name: name for (sort, spec_name), name in functions.entry_points.items() if sort is ir.OnAction},
     )
 
 
@@ -300,7 +300,7 @@ def _format_given(constant: DeclaredVariable) -> str:
 def _format_accepted_arguments(functions: FunctionNames) -> dict[str, str]:
     """Return the source of the accepted argument values for each input that has parameters."""
     accepted_by_input = {}
-    for sort, name in functions.asked:
+    for sort, name in functions.entry_points:
         event = functions.handlers[sort, name][0][1].event
         if isinstance(event, ir.OnInput) and event.parameters:
             accepted = [format_accepted_values(parameter.type) for parameter in event.parameters]

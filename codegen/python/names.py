@@ -34,11 +34,11 @@ def class_name(name: str) -> str:
     return candidate if candidate not in OWN and not is_reserved(candidate) else f"{candidate}Message"
 
 
-def allocate_name(wanted: str, taken: Collection[str]) -> str:
-    """Return a valid identifier based on `wanted`, with a numeric suffix if it is taken or reserved."""
-    if wanted.startswith("__") or not wanted.strip("_") or not wanted.isidentifier():
-        wanted = f"one_{wanted.strip('_')}".rstrip("_")
-    candidates = chain((wanted,), (f"{wanted}_{number}" for number in count(2)))
+def allocate_name(base_name: str, taken: Collection[str]) -> str:
+    """Return a valid identifier based on `base_name`, with a numeric suffix if it is taken or reserved."""
+    if base_name.startswith("__") or not base_name.strip("_") or not base_name.isidentifier():
+        base_name = f"one_{base_name.strip('_')}".rstrip("_")
+    candidates = chain((base_name,), (f"{base_name}_{number}" for number in count(2)))
     return next(name for name in candidates if name not in taken and not is_reserved(name))
 
 
@@ -84,8 +84,8 @@ def enum_names(protocol: Protocol) -> dict[EnumType, str]:
     taken = {*OWN, *(class_name(message.name) for message in protocol.messages)}
     taken |= {attribute_name(name) for name, _ in places}
     names: dict[EnumType, str] = {}
-    for name, of in places:
-        inner = of.value if isinstance(of, MapType) else of
+    for name, type_ in places:
+        inner = type_.value if isinstance(type_, MapType) else type_
         inner = inner.of if isinstance(inner, OptionType) else inner
         if isinstance(inner, EnumType) and inner not in names:
             names[inner] = allocate_name(to_camel_case(inner.name or name), {*taken, *names.values()})

@@ -35,12 +35,12 @@ class StateMigration:
     taken: Mapping[str, str]
 
 
-def generate_predecessor_module(going: SpecChange, runtime: str, *, side_by_side: bool) -> Module:
+def generate_predecessor_module(change: SpecChange, runtime: str, *, side_by_side: bool) -> Module:
     """Return the predecessor module before formatting.
 
     Raise `UnsupportedConstructError` if the migration is unsupported.
     """
-    old, new = going.old, going.new
+    old, new = change.old, change.new
     if (constant := find_given_constant(old)) is not None:
         raise UnsupportedConstructError(f"--upgrades from a spec with `given` constants (`{constant.name}`)")
     specs = " and ".join(dict.fromkeys(map(source_name, (old, new))))
@@ -51,65 +51,65 @@ def generate_predecessor_module(going: SpecChange, runtime: str, *, side_by_side
         runtime=runtime,
         spec_names=spec_names(old),
         messages=[message.name for message in old.messages],
-        kinds=[_build_migration(going, kind) for kind in old.kinds],
+        kinds=[_build_migration(change, kind) for kind in old.kinds],
         side_by_side=side_by_side,
-        founded_anew=is_founded_anew(going),
+        founded_anew=is_founded_anew(change),
     )
     return Module(FILE, text)
 
 
-def _build_migration(going: SpecChange, kind: ProcessKind) -> StateMigration:
+def _build_migration(change: SpecChange, kind: ProcessKind) -> StateMigration:
     durable = []
     for variable in kind.variables:
         if variable.durable:
             initial = format_literal(variable.initial)
-            of = variable.type
-            if isinstance(of, MapType):
-                initial = f'({initial},) * len(everyone["{of.key.kind}"])'
+            type_ = variable.type
+            if isinstance(type_, MapType):
+                initial = f'({initial},) * len(everyone["{type_.key.kind}"])'
             elif variable.founders:
                 initial = f'everyone["{FOUNDERS}"]'
             durable.append(
-                Variable(attribute_name(variable.name), format_annotation(of, _format_literal_type), initial)
+                Variable(attribute_name(variable.name), format_annotation(type_, _format_literal_type), initial)
             )
     return StateMigration(
-        f"{to_camel_case(kind.name)}Before", kind.name, tuple(durable), dict(_migrate_variables(going, kind))
+        f"{to_camel_case(kind.name)}Before", kind.name, tuple(durable), dict(_migrate_variables(change, kind))
     )
 
 
-def _format_literal_type(of: EnumType) -> str:
-    return f"Literal[{', '.join(map(format_literal, of.values))}]"
+def _format_literal_type(type_: EnumType) -> str:
+    return f"Literal[{', '.join(map(format_literal, type_.values))}]"
 
 
-def _migrate_variables(going: SpecChange, kind: ProcessKind) -> Iterator[tuple[str, str]]:
+def _migrate_variables(change: SpecChange, kind: ProcessKind) -> Iterator[tuple[str, str]]:
     """Yield each durable variable that does not start from its initial value, with the source of its value.
 
     Raises:
         UnsupportedConstructError: A `--begin` expression uses a definition.
     """
-    expressions = {assignment.name: assignment.text for assignment in going.values}
-    for place, parts in map_durable_parts(going.new).items():
-        of, whole = place
-        if of != kind.name or (whole not in expressions and place not in going.kept):
+    expressions = {assignment.name: assignment.text for assignment in change.values}
+    for place, parts in map_durable_parts(change.new).items():
+        owner, variable = place
+        if owner != kind.name or (variable not in expressions and place not in change.kept):
             continue
         for name in parts:
-            if place in going.kept:
+            if place in change.kept:
                 yield attribute_name(name), f"now.{attribute_name(name)}"
                 continue
-            value = _check_expression(going, kind, expressions[whole], name.removeprefix(whole))
+            value = _check_expression(change, kind, expressions[variable], name.removeprefix(variable))
             if contains_node(value, Apply):
                 raise UnsupportedConstructError(
-                    f"definitions in --begin '{whole} = {expressions[whole]}'; write out the expression"
+                    f"definitions in --begin '{variable} = {expressions[variable]}'; write out the expression"
                 )
-            declared = going.new.kind(kind.name).variable(name).type
+            declared = change.new.kind(kind.name).variable(name).type
             yield (
                 attribute_name(name),
                 add_range_check(translate_expression(value, Names({}, {}, frozenset())), declared, value),
             )
 
 
-def _check_expression(going: SpecChange, kind: ProcessKind, text: str, part: str) -> Expression:
+def _check_expression(change: SpecChange, kind: ProcessKind, text: str, part: str) -> Expression:
     """Type-check an expression over the old spec's variables. For a record, the suffix `part` selects a field."""
-    source, name = going.old.source, "begins"
+    source, name = change.old.source, "begins"
     while name in source.text:
         name += "_"
     whole, _ = check(Source(source.name, f"{source.text}\n\ndefine {name}() at {kind.name}: {text}\n"))

@@ -22,12 +22,12 @@ from oneleader.spec.types import MapType, OptionType, Type
 
 @immutable
 class Emission:
-    """The context for translating the statements of one process type. `called` maps procedures to Python names."""
+    """The context for translating the statements of one process type. `python_names` names the procedures."""
 
     kind: ir.ProcessKind
     messages: Mapping[str, ir.Message]
     procedures: Mapping[str, ir.Procedure]
-    called: Mapping[str, str]
+    python_names: Mapping[str, str]
 
 
 def translate_block(
@@ -92,7 +92,7 @@ def _translate_statement(statement: ir.Statement, emission: Emission, names: Nam
         case ir.Call(procedure, arguments):
             parameters = emission.procedures[procedure].parameters
             values = [add_range_check(text(a), p.type, a) for a, p in zip(arguments, parameters, strict=True)]
-            return names, [f"{emission.called[procedure]}({', '.join(('now', *values))})"]
+            return names, [f"{emission.python_names[procedure]}({', '.join(('now', *values))})"]
         case ir.Assert(condition):
             description = f"assert {show(condition)}".replace('"', "'")
             return names, [f"if {translate_negation(condition, names)}:", f'{INDENT}raise Impossible("{description}")']
@@ -121,14 +121,14 @@ def _may_fail(message: ir.Message, arguments: tuple[ir.Expression, ...], names: 
     """Return whether an argument needs a range check, which must not fail if the message has no recipient."""
     values = zip(arguments, message.parameters, strict=True)
     return any(
-        add_range_check(text := translate_expression(argument, names), of, argument) != text
-        for argument, (_, of) in values
+        add_range_check(text := translate_expression(argument, names), type_, argument) != text
+        for argument, (_, type_) in values
     )
 
 
 def _construct_message(message: ir.Message, arguments: tuple[ir.Expression, ...], names: Names) -> str:
     values = (
-        f"{attribute_name(name)}={add_range_check(translate_expression(argument, names), of, argument)}"
-        for argument, (name, of) in zip(arguments, message.parameters, strict=True)
+        f"{attribute_name(name)}={add_range_check(translate_expression(argument, names), type_, argument)}"
+        for argument, (name, type_) in zip(arguments, message.parameters, strict=True)
     )
     return f"{class_name(message.name)}({', '.join(values)})"

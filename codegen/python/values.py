@@ -8,13 +8,13 @@ from oneleader.spec import types
 from oneleader.spec.protocol import Arithmetic, Constant, Entry, Expression, Local, Operator, Read, Size
 
 
-def format_annotation(of: types.Type, enum_name: Callable[[types.EnumType], str]) -> str:
+def format_annotation(type_: types.Type, enum_name: Callable[[types.EnumType], str]) -> str:
     """Return the annotation for a type. A process is its index, and a map is a tuple indexed by process."""
-    match of:
+    match type_:
         case types.BoolType():
             return "bool"
         case types.EnumType():
-            return enum_name(of)
+            return enum_name(type_)
         case types.OptionType(inner):
             return f"{format_annotation(inner, enum_name)} | None"
         case types.SetType():
@@ -25,9 +25,9 @@ def format_annotation(of: types.Type, enum_name: Callable[[types.EnumType], str]
             return "int"
 
 
-def format_process_type(of: types.Type) -> str | None:
-    """Return source naming the process type that `of` refers to, or None. A map yields a pair for keys and values."""
-    match of:
+def format_process_type(type_: types.Type) -> str | None:
+    """Return source naming the process type in `type_`, or None. A map yields a pair for keys and values."""
+    match type_:
         case (
             types.ProcessType(kind) | types.OptionType(types.ProcessType(kind)) | types.SetType(types.ProcessType(kind))
         ):
@@ -38,9 +38,9 @@ def format_process_type(of: types.Type) -> str | None:
             return None
 
 
-def format_accepted_values(of: types.Type) -> str:
+def format_accepted_values(type_: types.Type) -> str:
     """Return the source of the values that an input's argument accepts. See `runtime.process.Accepted`."""
-    match of:
+    match type_:
         case types.OptionType(inner):
             return f"{format_accepted_values(inner).removesuffix(')')} None)"
         case types.BoolType():
@@ -52,7 +52,7 @@ def format_accepted_values(of: types.Type) -> str:
         case types.ProcessType(kind):
             return f'("{kind}",)'
         case _:
-            raise TypeError(f"an input's argument is no {of}")
+            raise TypeError(f"an input's argument is no {type_}")
 
 
 def format_literal(value: types.Value) -> str:
@@ -80,17 +80,17 @@ def is_natural(expression: Expression) -> bool:
             return False
 
 
-def add_range_check(value: str, of: types.Type, expression: Expression) -> str:
-    """Wrap the source `value` in a range check for the type `of`, unless `expression` is known to be in range."""
-    if isinstance(of, types.NatType) and is_natural(expression):
+def add_range_check(value: str, type_: types.Type, expression: Expression) -> str:
+    """Wrap the source `value` in a range check for the type `type_`, unless `expression` is known to be in range."""
+    if isinstance(type_, types.NatType) and is_natural(expression):
         return value
-    if expression.type == of and isinstance(expression, Read | Entry | Local):
+    if expression.type == type_ and isinstance(expression, Read | Entry | Local):
         return value
-    return _add_range_check(value, of)
+    return _add_range_check(value, type_)
 
 
-def _add_range_check(value: str, of: types.Type) -> str:
-    match of:
+def _add_range_check(value: str, type_: types.Type) -> str:
+    match type_:
         case types.NatType():
             return f"natural({value})"
         case types.IntType(low, high):

@@ -62,20 +62,20 @@ class Steps:
         lines: The steps as JSON objects. Each has an index into `sizes`.
         sizes: The cluster sizes that were sampled.
         states: The number of states that were sampled.
-        whole: Whether those are all the reachable states.
+        is_complete: Whether those are all the reachable states.
         missing: The handlers and branches that no step covers.
     """
 
     lines: Sequence[Mapping[str, Any]]
     sizes: Sequence[Mapping[str, int]]
     states: int
-    whole: bool
+    is_complete: bool
     missing: tuple[str, ...]
 
 
 def file_names(package: str) -> tuple[str, ...]:
     """Return the names of the files in a package's test suite."""
-    return ("conftest.py", "steps.ndjson", *(f"test_{package}_{of}.py" for of in ("steps", "values", "runs")))
+    return ("conftest.py", "steps.ndjson", *(f"test_{package}_{topic}.py" for topic in ("steps", "values", "runs")))
 
 
 def render_suite(protocol: Protocol, place: PackageLocation, steps: Steps) -> tuple[Module, ...]:
@@ -123,7 +123,9 @@ def _describe_steps(protocol: Protocol, steps: Steps) -> ListedSteps:
     return ListedSteps(
         count=len(steps.lines),
         sizes=describe_sizes(steps.sizes),
-        states=f"all {steps.states} states" if steps.whole else f"the first {steps.states} states that a search finds",
+        states=f"all {steps.states} states"
+        if steps.is_complete
+        else f"the first {steps.states} states that a search finds",
         points=points - len(steps.missing),
         all_points=points,
         missing=tuple(map(escape_docstring, steps.missing)),
@@ -151,7 +153,7 @@ def _build_value_strategies(protocol: Protocol) -> Strategies:
             ValueStrategy(
                 message.name,
                 f'{processes[message.receiver]}.message_types["{message.name}"]',
-                {attribute_name(name): format_strategy(of) for name, of in message.parameters},
+                {attribute_name(name): format_strategy(type_) for name, type_ in message.parameters},
             )
             for message in protocol.messages
         ),

@@ -8,12 +8,12 @@ from oneleader.codegen.python.values import format_literal
 from oneleader.spec import types
 
 
-def format_strategy(of: types.Type) -> str:
+def format_strategy(type_: types.Type) -> str:
     """Return the source of a strategy for a type.
 
     The source refers to `sizes` and `processes`, which map each process type to its count and to a strategy.
     """
-    match of:
+    match type_:
         case types.BoolType():
             return "st.booleans()"
         case types.EnumType(values):
@@ -31,6 +31,6 @@ def format_strategy(of: types.Type) -> str:
         case types.MapType(key, inner):
             return f'st.tuples(*[{format_strategy(inner)}] * sizes["{key.kind}"])'
         case types.NumberType():
-            raise TypeError(f"nothing of type {of} is stored")
+            raise TypeError(f"nothing of type {type_} is stored")
         case _:
-            assert_never(of)
+            assert_never(type_)

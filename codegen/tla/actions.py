@@ -49,7 +49,7 @@ class TlaModule:
     that binds their parameters.
     """
 
-    known: TlaNames
+    tla_names: TlaNames
     ranges: Ranges
     variables: list[str] = field(default_factory=list)
     sides: str = ""
@@ -59,25 +59,25 @@ class TlaModule:
 
     @property
     def instance(self) -> Instance:
-        return self.known.instance
+        return self.tla_names.instance
 
     @property
     def links(self) -> dict[tuple[str, str], str]:
-        return self.known.links
+        return self.tla_names.links
 
     @property
     def messages(self) -> str:
-        return self.known.messages
+        return self.tla_names.messages
 
     @property
     def led(self) -> str:
-        return self.known.led
+        return self.tla_names.led
 
     def get_pause_variable(self, kind: str) -> str:
         """Return the variable that records which processes of a type are paused, or "" if they never pause."""
         clocks = self.instance.protocol.clocks
         pause = clocks.pause(kind) if clocks is not None else None
-        return "" if pause is None else self.known.variables[kind, pause.variable]
+        return "" if pause is None else self.tla_names.variables[kind, pause.variable]
 
 
 def quote_source(module: TlaModule, spans: Iterable[Span]) -> str:
@@ -93,7 +93,7 @@ def to_camel_case(*words: str) -> str:
 
 def create_effects(module: TlaModule, kind: str, me: Text = SELF) -> Effects:
     """Return the symbolic state of a handler of the given process type, before its first statement."""
-    return Effects(module.known, module.ranges, kind, me, module.known.names.open_scope(), TARGET)
+    return Effects(module.tla_names, module.ranges, kind, me, module.tla_names.names.open_scope(), TARGET)
 
 
 # Actions -------------------------------------------------------------------------------------------------------------
@@ -123,16 +123,16 @@ class Action:
 
 def define_action(module: TlaModule, action: Action, binder: str) -> None:
     """Add the definition of an action to the module, and add the action to `Next`."""
-    tla_names, effects = module.known, action.effects
+    tla_names, effects = module.tla_names, action.effects
     name = tla_names.names.allocate(action.title)
     changed = dict(action.changes)
     me = effects.me.text
     for variable, value in effects.values.items():
-        of = tla_names.variables[effects.kind, variable]
-        changed[of] = _update_for_process(of, me, value)
+        target = tla_names.variables[effects.kind, variable]
+        changed[target] = _update_for_process(target, me, value)
     for timer, armed in effects.armed.items():
-        of = tla_names.armed[effects.kind, timer]
-        changed[of] = f"[{of} EXCEPT ![{me}] = {armed.text}]"
+        target = tla_names.armed[effects.kind, timer]
+        changed[target] = f"[{target} EXCEPT ![{me}] = {armed.text}]"
     if module.messages and effects.sent.text != NOBODY.text:
         changed[module.messages] = _add_sent_messages(module.messages, effects.sent)
     for pair, link in module.links.items():
@@ -227,7 +227,7 @@ def _update_link(link: str, action: Action, out: Text | None, effects: Effects) 
     """Return the next value of a link variable, or None if the action leaves it unchanged."""
     empty = empty_link(effects)
     out = None if out == empty else out
-    bag = effects.known.instance.network.reordering
+    bag = effects.tla_names.instance.network.reordering
     puts: list[str] = []
     if action.taken is not None and action.taken[0] == link:
         puts.append(f"![{action.taken[1]}] = rest")
@@ -248,13 +248,13 @@ def _update_link(link: str, action: Action, out: Text | None, effects: Effects) 
     sign = "(+)" if bag else "\\o"
     lines = wrap_expression(conditional(mine, out, empty), LINE_COLUMNS - 24)
     margin = " " * (len(base) + len(sign) + 15)
-    more = "".join(f"\n{margin}{line}" for line in lines[1:])
-    return f"[l \\in DOMAIN {link} |->\n          {base}[l] {sign} ({lines[0]}{more})]"
+    continuation = "".join(f"\n{margin}{line}" for line in lines[1:])
+    return f"[l \\in DOMAIN {link} |->\n          {base}[l] {sign} ({lines[0]}{continuation})]"
 
 
 def _build_bound_conditions(module: TlaModule, action: Action) -> Lines:
     """Return the conditions on the next state that keep an action within the bounds."""
-    tla_names, instance, effects = module.known, module.instance, action.effects
+    tla_names, instance, effects = module.tla_names, module.instance, action.effects
     lines: Lines = []
     for variable in instance.protocol.kind(effects.kind).variables:
         where = (effects.kind, variable.name)
@@ -262,7 +262,7 @@ def _build_bound_conditions(module: TlaModule, action: Action) -> Lines:
         if cap is None or not isinstance(types.find_numeric_type(variable.type), types.NatType):
             continue
         may_grow = variable.name in effects.values and module.ranges.stored[where][1] > cap
-        if may_grow or module.ranges.kept[where][1] > cap:
+        if may_grow or module.ranges.between_steps[where][1] > cap:
             limit = tla_names.limit(where, variable.name, cap).text
             lines.append(_at_most(f"{tla_names.variables[where]}'[self]", variable.type, limit, tla_names))
     # Initialization may have filled a link beyond its bound, in which case every step checks the link.
@@ -276,8 +276,8 @@ def _build_bound_conditions(module: TlaModule, action: Action) -> Lines:
     return lines
 
 
-def _at_most(held: str, of: types.Type, limit: str, tla_names: TlaNames) -> str:
-    match of:
+def _at_most(held: str, type_: types.Type, limit: str, tla_names: TlaNames) -> str:
+    match type_:
         case types.OptionType():
             return f"(IF {held} = none THEN TRUE ELSE {held} <= {limit})"  # TLC would branch on both sides of `\/`
         case types.MapType(types.ProcessType(kind), inner):
@@ -293,7 +293,7 @@ def _at_most(held: str, of: types.Type, limit: str, tla_names: TlaNames) -> str:
         ):
             return f"{held} <= {limit}"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 # Handlers ------------------------------------------------------------------------------------------------------------
@@ -309,16 +309,18 @@ def emit_priority_guards(
     """
     guards = []
     for number, (handler, locals_of) in enumerate(zip(handlers, known, strict=True)):
-        place = replace(effects.place, locals=locals_of)
-        holds = TRUE if handler.guard is None else translate_expression(handler.guard, place)
+        context = replace(effects.place, locals=locals_of)
+        holds = TRUE if handler.guard is None else translate_expression(handler.guard, context)
         if number < position:
             # By De Morgan's law, negate each disjunct separately.
             parts = [handler.guard] if handler.guard is not None else []
-            guards += [negate(translate_expression(part, place)) for part in _split_disjuncts(parts)] or [negate(holds)]
+            guards += [negate(translate_expression(part, context)) for part in _split_disjuncts(parts)] or [
+                negate(holds)
+            ]
         elif number == position and handler.guard is not None:
-            guards += [translate_expression(part, place) for part in conjuncts(handler.guard)]
-    kept = list(dict.fromkeys(guard for guard in guards if guard != TRUE))
-    return [FALSE] if any(negate(guard) in kept for guard in kept) else kept
+            guards += [translate_expression(part, context) for part in conjuncts(handler.guard)]
+    distinct = list(dict.fromkeys(guard for guard in guards if guard != TRUE))
+    return [FALSE] if any(negate(guard) in distinct for guard in distinct) else distinct
 
 
 def _split_disjuncts(guards: list[ir.Expression]) -> list[ir.Expression]:
@@ -337,7 +339,7 @@ def are(module: TlaModule, kind: str, wanted: Flags, who: str = "self") -> list[
     for flag, value in wanted:
         match flag:
             case Flag.UP:
-                variable = module.known.up.get(kind, "")
+                variable = module.tla_names.up.get(kind, "")
             case Flag.PAUSED:
                 variable = module.get_pause_variable(kind)
             case _:
@@ -357,13 +359,13 @@ def _may_fire(module: TlaModule, kind: str, timer: str) -> list[Text]:
     clock = clocks.timer(kind, timer) if clocks is not None else None
     if clock is None or not clock.shortest:
         return []
-    count = Text(f"{module.known.variables[kind, clock.variable]}[self]")
+    count = Text(f"{module.tla_names.variables[kind, clock.variable]}[self]")
     return [Text(f"{count.text} >= {clock.shortest}", COMPARISON)]
 
 
 def define_delivery_actions(module: TlaModule, message: ir.Message) -> None:
     """Define an action for each handler of a message, and one that discards it from a link if no guard holds."""
-    tla_names, network = module.known, module.instance.network
+    tla_names, network = module.tla_names, module.instance.network
     handlers = find_message_handlers(module.instance.protocol, message.name)
     growing = network.is_growing_set
     parameters = ("self", "msg") if growing else ("self", "from", "msg", "rest")
@@ -408,7 +410,7 @@ def define_delivery_actions(module: TlaModule, message: ir.Message) -> None:
 
 def define_local_actions(module: TlaModule, kind: ir.ProcessKind) -> None:
     """Define an action for each handler of a timer, a spontaneous action or an input."""
-    tla_names, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     binder = f"self \\in {tla_names.kinds[kind.name]}"
     for timer in kind.timers:
         handlers = find_timeout_handlers(protocol, kind.name, timer.name)
@@ -458,13 +460,13 @@ def define_local_actions(module: TlaModule, kind: ir.ProcessKind) -> None:
         define_action(module, action, ", ".join(binders))
 
 
-def set_of_values(of: types.Type, tla_names: TlaNames, naturals: str = "Nat") -> str:
+def set_of_values(type_: types.Type, tla_names: TlaNames, naturals: str = "Nat") -> str:
     """Return the TLA+ set of a type's values. `naturals` is the set to use for `nat`."""
-    match of:
+    match type_:
         case types.BoolType():
             return "BOOLEAN"
         case types.EnumType():
-            return "{" + ", ".join(f'"{value}"' for value in of.values) + "}"
+            return "{" + ", ".join(f'"{value}"' for value in type_.values) + "}"
         case types.NatType():
             return naturals
         case types.IntType(low, high):
@@ -480,4 +482,4 @@ def set_of_values(of: types.Type, tla_names: TlaNames, naturals: str = "Nat") ->
         case types.NumberType():
             return "Int"
         case _:
-            assert_never(of)
+            assert_never(type_)

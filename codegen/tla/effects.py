@@ -57,7 +57,7 @@ class Effects:
         path: The path condition of the current statement.
     """
 
-    known: TlaNames
+    tla_names: TlaNames
     ranges: Ranges
     kind: str
     me: Text
@@ -76,7 +76,7 @@ class Effects:
 
     @property
     def place(self) -> Context:
-        return Context(self.known, self.me, self.locals, self.names, self.get_changed_value)
+        return Context(self.tla_names, self.me, self.locals, self.names, self.get_changed_value)
 
     def get_changed_value(self, variable: str) -> Text | None:
         """Return a variable's value if it has changed, and otherwise None. A complex value is bound to a LET name."""
@@ -85,14 +85,14 @@ class Effects:
         self.values[variable] = self.let(f"new_{variable}", self.values[variable])
         return self.values[variable]
 
-    def let(self, wanted: str, what: Text) -> Text:
+    def let(self, base_name: str, what: Text) -> Text:
         """Return a LET name for an expression, or the expression itself if it is trivial."""
         if re.fullmatch(r"\w+|\w+\[\w+\]|\w+\.\w+|\"\w+\"|\{\w*\}", what.text):
             return what
         known = self.get_let_name(what)
         if known is not what:
             return known
-        name = self.names.allocate(wanted)
+        name = self.names.allocate(base_name)
         self.lets.append((name, what))
         return Text(name)
 
@@ -102,16 +102,16 @@ class Effects:
 
     def get_value(self, variable: str) -> Text:
         """Return the current value of one of the process's variables."""
-        return self.values.get(variable, Text(f"{self.known.variables[self.kind, variable]}[{self.me.text}]"))
+        return self.values.get(variable, Text(f"{self.tla_names.variables[self.kind, variable]}[{self.me.text}]"))
 
 
 def is_set(effects: Effects) -> bool:
-    return effects.known.instance.network.is_growing_set
+    return effects.tla_names.instance.network.is_growing_set
 
 
 def empty_link(effects: Effects) -> Text:
     """Return the empty contents of a link."""
-    return Text("EmptyBag") if effects.known.instance.network.reordering else Text("<<>>")
+    return Text("EmptyBag") if effects.tla_names.instance.network.reordering else Text("<<>>")
 
 
 def run(statements: tuple[ir.Statement, ...], effects: Effects) -> None:
@@ -146,7 +146,7 @@ def _run_statement(statement: ir.Statement, effects: Effects) -> None:
         case ir.For():
             _run_for(statement, effects)
         case ir.Call():
-            procedure = effects.known.instance.protocol.procedure(statement.procedure)
+            procedure = effects.tla_names.instance.protocol.procedure(statement.procedure)
             for parameter, argument in zip(procedure.parameters, statement.arguments, strict=True):
                 argument_value = translate_expression(argument, effects.place)
                 interval = effects.ranges.passed.get((procedure.name, parameter.identity), (0, 0))
@@ -194,15 +194,15 @@ def _unless_none(value: Text, condition: Text) -> Text:
 
 
 def _require_in_range(
-    given: Text, of: Type, interval: tuple[int, int], reason: str, span: Span, effects: Effects
+    given: Text, type_: Type, interval: tuple[int, int], reason: str, span: Span, effects: Effects
 ) -> None:
-    inner = find_numeric_type(of)
+    inner = find_numeric_type(type_)
     if not exceeds_type(interval, inner):
         return
     fits = binary(given, ">=", Text("0"))
     if isinstance(inner, IntType):
         fits = binary(given, "\\in", Text(f"{inner.low} .. {inner.high}", SUM))
-    if isinstance(of, OptionType):
+    if isinstance(type_, OptionType):
         fits = _unless_none(given, fits)
     _demand(fits, reason, span, effects)
 
@@ -244,7 +244,7 @@ def _merge(condition: Text, yes: Effects, no: Effects, before: Effects) -> Effec
             condition, before.get_let_name(yes.get_value(variable)), before.get_let_name(no.get_value(variable))
         )
     for timer in dict.fromkeys((*yes.armed, *no.armed)):
-        now = Text(f"{before.known.armed[before.kind, timer]}[{before.me.text}]")
+        now = Text(f"{before.tla_names.armed[before.kind, timer]}[{before.me.text}]")
         merged.armed[timer] = boolean_conditional(condition, yes.armed.get(timer, now), no.armed.get(timer, now))
     for link in dict.fromkeys((*yes.out, *no.out)):
         empty = empty_link(before)
@@ -271,7 +271,7 @@ def _parenthesize(value: Text) -> str:
 
 
 def _assign(statement: ir.Assign, effects: Effects) -> None:
-    protocol = effects.known.instance.protocol
+    protocol = effects.tla_names.instance.protocol
     declared = protocol.kind(effects.kind).variable(statement.variable).type
     stored: Type = declared
     if isinstance(declared, MapType) and not (statement.key is None and isinstance(statement.value.type, MapType)):
@@ -287,7 +287,7 @@ def _assign(statement: ir.Assign, effects: Effects) -> None:
     assert isinstance(declared, MapType)
     if statement.key is None:
         name = effects.names.allocate(declared.key.kind[:1])
-        kind = effects.known.kinds[declared.key.kind]
+        kind = effects.tla_names.kinds[declared.key.kind]
         effects.values[statement.variable] = Text(f"[{name} \\in {kind} |-> {given.text}]")
         return
     key = translate_expression(statement.key, effects.place)
@@ -322,14 +322,14 @@ def _run_for(statement: ir.For, effects: Effects) -> None:
     before = dict(effects.values)
     run(statement.body, inner)
     member = binary(name, "\\in", domain)
-    everyone = effects.known.kinds[kind]
+    everyone = effects.tla_names.kinds[kind]
     for variable, after in inner.values.items():
         if after == before.get(variable):
             continue
         old = effects.get_value(variable)
         entry = _entry_at(after, name)
-        whole = conditional(member, bind_used_lets(inner, entry), Text(f"{old.as_operand()}[{name.text}]"))
-        effects.values[variable] = Text(f"[{name.text} \\in {everyone} |-> {whole.text}]")
+        updated = conditional(member, bind_used_lets(inner, entry), Text(f"{old.as_operand()}[{name.text}]"))
+        effects.values[variable] = Text(f"[{name.text} \\in {everyone} |-> {updated.text}]")
     for demand in inner.demands:
         condition = bind_used_lets(inner, demand.condition)
         every = Text(f"\\A {name.text} \\in {domain.as_operand()} : {condition.text}", OTHER)
@@ -379,7 +379,7 @@ def find_used_lets(lets: list[tuple[str, Text]], used: list[Text]) -> list[tuple
 
 
 def _translate_arguments(message: str, arguments: tuple[ir.Expression, ...], effects: Effects) -> list[Text]:
-    declared = effects.known.instance.protocol.message(message)
+    declared = effects.tla_names.instance.protocol.message(message)
     return [
         effects.let(name, translate_expression(argument, effects.place))
         if len(arguments) > 3
@@ -392,21 +392,21 @@ def _check_arguments(
     message: str, arguments: tuple[ir.Expression, ...], given: list[Text], has_receiver: Text, effects: Effects
 ) -> None:
     """Add the range checks and bounds for the arguments of a message that is sent if `there` holds."""
-    instance = effects.known.instance
+    instance = effects.tla_names.instance
     declared = instance.protocol.message(message)
     outer = effects.path
     effects.path = all_of((outer, has_receiver))
-    for position, (value, (name, of)) in enumerate(zip(given, declared.parameters, strict=True)):
+    for position, (value, (name, type_)) in enumerate(zip(given, declared.parameters, strict=True)):
         interval = effects.ranges.sent.get((message, position), (0, 0))
-        if isinstance(of, MapType):
+        if isinstance(type_, MapType):
             continue
-        _require_in_range(value, of, interval, f"{message}: {name} is out of its range", declared.span, effects)
+        _require_in_range(value, type_, interval, f"{message}: {name} is out of its range", declared.span, effects)
         cap = instance.caps.arguments.get((message, position))
         if cap is not None and value.text.isdigit() and int(value.text) <= cap:
             continue
-        if cap is not None and isinstance(find_numeric_type(of), NatType) and interval[1] > cap:
-            inside = binary(value, "<=", effects.known.limit((message, position), f"{message}_{name}", cap))
-            if isinstance(of, OptionType):
+        if cap is not None and isinstance(find_numeric_type(type_), NatType) and interval[1] > cap:
+            inside = binary(value, "<=", effects.tla_names.limit((message, position), f"{message}_{name}", cap))
+            if isinstance(type_, OptionType):
                 inside = _unless_none(value, inside)
             judged = guard_by_path(effects.path, inside)
             effects.within += [judged] if judged not in effects.within else []
@@ -427,16 +427,16 @@ def record(message: ir.Message, given: list[Text], me: Text, receiver: Text | No
 
 
 def _send(statement: ir.Send, given: list[Text], receiver: Text, has_receiver: Text, effects: Effects) -> None:
-    message = effects.known.instance.protocol.message(statement.message)
+    message = effects.tla_names.instance.protocol.message(statement.message)
     if is_set(effects):
-        messages = Text("{" + record(message, given, effects.me, receiver, effects.known).text + "}")
+        messages = Text("{" + record(message, given, effects.me, receiver, effects.tla_names).text + "}")
         effects.sent = _union(effects.sent, conditional(has_receiver, messages, NOBODY))
         return
     if effects.loop is not None and not _is_local(statement.receiver, effects.loop):
         reason = "on a network with per-link queues, a loop can only send to its loop variable"
-        source = effects.known.instance.protocol.source
+        source = effects.tla_names.instance.protocol.source
         raise InexpressibleError(source, f"this `send` of `{message.name}`", reason, statement.span)
-    value = _make_singleton(record(message, given, effects.me, receiver, effects.known), effects)
+    value = _make_singleton(record(message, given, effects.me, receiver, effects.tla_names), effects)
     is_target = TRUE if effects.loop is not None else equal(effects.target, receiver)
     _append_to_link((message.sender, message.receiver), conditional(is_target, value, empty_link(effects)), effects)
 
@@ -446,35 +446,37 @@ def _is_local(receiver: ir.Expression, identity: int) -> bool:
 
 
 def _broadcast(statement: ir.Broadcast, effects: Effects) -> None:
-    known = effects.known
-    instance = known.instance
+    tla_names = effects.tla_names
+    instance = tla_names.instance
     message = instance.protocol.message(statement.message)
     to_own = message.receiver == effects.kind
     if to_own and instance.size(message.receiver) == 1:
         return
     given = _translate_arguments(statement.message, statement.arguments, effects)
     _check_arguments(statement.message, statement.arguments, given, TRUE, effects)
-    kind = known.kinds[message.receiver]
+    kind = tla_names.kinds[message.receiver]
     if is_set(effects):
-        if message.name in known.broadcast_only:
-            messages = Text("{" + record(message, given, effects.me, None, known).text + "}")
+        if message.name in tla_names.broadcast_only:
+            messages = Text("{" + record(message, given, effects.me, None, tla_names).text + "}")
         else:
             name = effects.names.allocate("other")
             others = f"{kind} \\ {{{effects.me.text}}}" if to_own else kind
-            each = record(message, given, effects.me, Text(name), known).text
+            each = record(message, given, effects.me, Text(name), tla_names).text
             messages = Text(f"{{{each} : {name} \\in {others}}}")
         effects.sent = _union(effects.sent, messages)
         return
     if effects.loop is not None:
         reason = "on a network with per-link queues, a loop can only send to its loop variable"
         raise InexpressibleError(instance.protocol.source, f"the broadcast of `{message.name}`", reason, statement.span)
-    value = _make_singleton(record(message, given, effects.me, None, known), effects)
+    value = _make_singleton(record(message, given, effects.me, None, tla_names), effects)
     is_target = binary(effects.target, "#", effects.me) if to_own else TRUE
     _append_to_link((message.sender, message.receiver), conditional(is_target, value, empty_link(effects)), effects)
 
 
 def _make_singleton(message: Text, effects: Effects) -> Text:
-    return Text(f"SetToBag({{{message.text}}})" if effects.known.instance.network.reordering else f"<<{message.text}>>")
+    return Text(
+        f"SetToBag({{{message.text}}})" if effects.tla_names.instance.network.reordering else f"<<{message.text}>>"
+    )
 
 
 def _union(left: Text, other: Text) -> Text:
@@ -492,5 +494,5 @@ def _append_to_link(link: tuple[str, str], value: Text, effects: Effects) -> Non
     if link not in effects.out or effects.out[link] == empty_link(effects):
         effects.out[link] = value
     elif value != empty_link(effects):
-        sign = "(+)" if effects.known.instance.network.reordering else "\\o"
+        sign = "(+)" if effects.tla_names.instance.network.reordering else "\\o"
         effects.out[link] = binary(effects.out[link], sign, value, SUM)

@@ -95,10 +95,10 @@ class TlaNames:
     An empty default stands for the sender.
     """
 
-    def limit(self, what: object, wanted: str, number: int) -> Text:
+    def limit(self, what: object, base_name: str, number: int) -> Text:
         """Return the constant for the bound `what`, and declare it on first use."""
         if what not in self.bound_names:
-            self.bound_names[what] = self.names.allocate(f"max_{wanted}")
+            self.bound_names[what] = self.names.allocate(f"max_{base_name}")
             self.bounds[self.bound_names[what]] = number
         return Text(self.bound_names[what])
 
@@ -110,7 +110,7 @@ class Context:
     During a handler, `own` returns the updated value of one of its process's variables, or None if it is unchanged.
     """
 
-    known: TlaNames
+    tla_names: TlaNames
     me: Text | None
     locals: Mapping[int, Text]
     names: Names
@@ -220,33 +220,33 @@ def translate_constant(value: Value) -> Text:
             return Text("{}")
 
 
-def translate_expression(expression: ir.Expression, place: Context) -> Text:
+def translate_expression(expression: ir.Expression, context: Context) -> Text:
     """Translate an expression to TLA+."""
-    known = place.known
+    tla_names = context.tla_names
 
-    def of(part: ir.Expression) -> Text:
-        return translate_expression(part, place)
+    def visit(part: ir.Expression) -> Text:
+        return translate_expression(part, context)
 
     match expression:
         case ir.Constant():
             return translate_constant(expression.value)
         case ir.Local():
-            return place.locals[expression.identity]
+            return context.locals[expression.identity]
         case ir.Self():
-            assert place.me is not None
-            return place.me
+            assert context.me is not None
+            return context.me
         case ir.Read():
-            changed = place.own(expression.variable) if isinstance(expression.process, ir.Self) else None
+            changed = context.own(expression.variable) if isinstance(expression.process, ir.Self) else None
             if changed is not None:
                 return changed
-            variable = known.variables[kind_of(expression.process.type), expression.variable]
-            return Text(f"{variable}[{of(expression.process).text}]")
+            variable = tla_names.variables[kind_of(expression.process.type), expression.variable]
+            return Text(f"{variable}[{visit(expression.process).text}]")
         case ir.Entry():
-            return Text(f"{_format_operator(of(expression.map))}[{of(expression.key).text}]")
+            return Text(f"{_format_operator(visit(expression.map))}[{visit(expression.key).text}]")
         case ir.Not():
-            return negate(of(expression.operand))
+            return negate(visit(expression.operand))
         case ir.Logical():
-            left, right = of(expression.left), of(expression.right)
+            left, right = visit(expression.left), visit(expression.right)
             match expression.connective:
                 case ir.Connective.AND:
                     return all_of((left, right))
@@ -257,28 +257,30 @@ def translate_expression(expression: ir.Expression, place: Context) -> Text:
                 case _:
                     assert_never(expression.connective)
         case ir.Compare():
-            left, right = of(expression.left), of(expression.right)
+            left, right = visit(expression.left), visit(expression.right)
             if expression.comparison is ir.Comparison.EQUAL:
                 return equal(left, right)
             signs = {ir.Comparison.DIFFERENT: "#", ir.Comparison.LESS_EQUAL: "<=", ir.Comparison.GREATER_EQUAL: ">="}
             return binary(left, signs.get(expression.comparison, expression.comparison.value), right)
         case ir.Arithmetic():
-            return _translate_arithmetic(expression.operator, of(expression.left), of(expression.right), known)
+            return _translate_arithmetic(
+                expression.operator, visit(expression.left), visit(expression.right), tla_names
+            )
         case ir.OneOf():
-            alternatives = ", ".join(of(alternative).text for alternative in expression.alternatives)
-            return binary(of(expression.value), "\\in", Text(f"{{{alternatives}}}"))
+            alternatives = ", ".join(visit(alternative).text for alternative in expression.alternatives)
+            return binary(visit(expression.value), "\\in", Text(f"{{{alternatives}}}"))
         case ir.Member():
-            return binary(of(expression.element), "\\in", of(expression.set))
+            return binary(visit(expression.element), "\\in", visit(expression.set))
         case ir.Subset():
-            return binary(of(expression.left), "\\subseteq", of(expression.right))
+            return binary(visit(expression.left), "\\subseteq", visit(expression.right))
         case ir.SetOf():
-            return Text("{" + ", ".join(of(element).text for element in expression.elements) + "}")
+            return Text("{" + ", ".join(visit(element).text for element in expression.elements) + "}")
         case ir.Everyone():
-            return Text(known.kinds[expression.type.of.kind])
+            return Text(tla_names.kinds[expression.type.of.kind])
         case ir.Comprehension():
-            name, inner = bind_variable(expression.variable, place)
+            name, inner = bind_variable(expression.variable, context)
             return Text(
-                f"{{{name} \\in {of(expression.domain).text} : "
+                f"{{{name} \\in {visit(expression.domain).text} : "
                 f"{translate_expression(expression.condition, inner).text}}}"
             )
         case ir.SetOperation():
@@ -287,35 +289,35 @@ def translate_expression(expression: ir.Expression, place: Context) -> Text:
                 ir.SetOperator.DIFFERENCE: "\\",
                 ir.SetOperator.INTERSECTION: "\\cap",
             }
-            return binary(of(expression.left), signs_of[expression.operator], of(expression.right), SUM)
+            return binary(visit(expression.left), signs_of[expression.operator], visit(expression.right), SUM)
         case ir.Size():
-            return Text(f"Cardinality({of(expression.set).text})")
+            return Text(f"Cardinality({visit(expression.set).text})")
         case ir.Quantification():
-            name, inner = bind_variable(expression.variable, place)
+            name, inner = bind_variable(expression.variable, context)
             every = _get_quantifier_symbol(expression.quantifier)
             inside = translate_expression(expression.body, inner).text
-            return Text(f"{every} {name} \\in {of(expression.domain).as_operand()} : {inside}", OTHER)
+            return Text(f"{every} {name} \\in {visit(expression.domain).as_operand()} : {inside}", OTHER)
         case ir.MessageQuantification():
-            return _translate_in_flight(expression, place)
+            return _translate_in_flight(expression, context)
         case ir.LeaderQuantification():
-            name = place.names.allocate("past")
+            name = context.names.allocate("past")
             bound_to = {expression.process.identity: Text(f"{name}[1]"), expression.token.identity: Text(f"{name}[2]")}
-            body = translate_expression(expression.body, _extend_context(place, bound_to))
-            return _quantify(expression.quantifier, f"{name} \\in {known.led}", [], body)
+            body = translate_expression(expression.body, _extend_context(context, bound_to))
+            return _quantify(expression.quantifier, f"{name} \\in {tla_names.led}", [], body)
         case ir.Conditional():
-            return conditional(of(expression.condition), of(expression.yes), of(expression.no))
+            return conditional(visit(expression.condition), visit(expression.yes), visit(expression.no))
         case ir.Neighbour():
-            return _translate_neighbour(expression, of(expression.process), known)
+            return _translate_neighbour(expression, visit(expression.process), tla_names)
         case ir.Apply():
-            return _translate_application(expression, place)
+            return _translate_application(expression, context)
         case ir.IsArmed():
-            variable = known.armed[kind_of(expression.process.type), expression.timer]
-            return Text(f"{variable}[{of(expression.process).text}]")
+            variable = tla_names.armed[kind_of(expression.process.type), expression.timer]
+            return Text(f"{variable}[{visit(expression.process).text}]")
         case ir.IsUp():
-            up = known.up.get(kind_of(expression.process.type))
-            return TRUE if up is None else Text(f"{up}[{of(expression.process).text}]")
+            up = tla_names.up.get(kind_of(expression.process.type))
+            return TRUE if up is None else Text(f"{up}[{visit(expression.process).text}]")
         case ir.Next():
-            now = of(expression.operand)
+            now = visit(expression.operand)
             simple = re.fullmatch(r"(\w+)(\[\w+\])", now.text)
             return Text(f"{simple[1]}'{simple[2]}" if simple is not None else f"({now.text})'")
         case ir.ElapsedTicks() | ir.IsPaused():
@@ -328,55 +330,56 @@ def _format_operator(function: Text) -> str:
     return function.as_operand()
 
 
-def bind_variable(variable: ir.Local, place: Context) -> tuple[str, Context]:
+def bind_variable(variable: ir.Local, context: Context) -> tuple[str, Context]:
     """Allocate a name for a bound variable, and return it with the extended context."""
-    name = place.names.allocate(variable.name)
-    return name, _extend_context(place, {variable.identity: Text(name)})
+    name = context.names.allocate(variable.name)
+    return name, _extend_context(context, {variable.identity: Text(name)})
 
 
-def _extend_context(place: Context, locals_of: Mapping[int, Text]) -> Context:
-    return replace(place, locals={**place.locals, **locals_of})
+def _extend_context(context: Context, locals_of: Mapping[int, Text]) -> Context:
+    return replace(context, locals={**context.locals, **locals_of})
 
 
-def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -> Text:
+def _translate_in_flight(expression: ir.MessageQuantification, context: Context) -> Text:
     """Translate a quantifier over the messages in flight, which are in one set or on per-link queues or bags."""
-    known = place.known
-    growing = known.instance.network.is_growing_set
+    tla_names = context.tla_names
+    growing = tla_names.instance.network.is_growing_set
     if expression.is_beside and growing:
         expression = expand_pair_quantifier(expression)
-    if expression.later is not None and known.instance.network.reordering and not expression.is_beside:
+    if expression.later is not None and tla_names.instance.network.reordering and not expression.is_beside:
         return TRUE if expression.quantifier is ir.Quantifier.FORALL else FALSE
-    declared = known.instance.protocol.message(expression.message)
+    declared = tla_names.instance.protocol.message(expression.message)
     present: list[Text] = []
     bindings: dict[int, Text] = {}
 
     def bind_message(message: ir.Message, parameters: tuple[ir.Local, ...], record: str) -> None:
         present.append(binary(Text(f"{record}.type"), "=", translate_constant(message.name)))
         for parameter, (name, _) in zip(parameters, message.parameters, strict=True):
-            bindings[parameter.identity] = Text(f"{record}.{known.fields[message.name, name]}")
+            bindings[parameter.identity] = Text(f"{record}.{tla_names.fields[message.name, name]}")
 
     if growing:
-        name = place.names.allocate("m")
-        binders = f"{name} \\in {known.messages}"
+        name = context.names.allocate("m")
+        binders = f"{name} \\in {tla_names.messages}"
         bind_message(declared, expression.parameters, name)
         sender = bindings[expression.sender.identity] = Text(f"{name}.from")
         bindings[expression.receiver.identity] = Text(f"{name}.to")
-        if declared.name in known.broadcast_only:
-            receiver, place = bind_variable(expression.receiver, place)
+        if declared.name in tla_names.broadcast_only:
+            receiver, context = bind_variable(expression.receiver, context)
             del bindings[expression.receiver.identity]
-            binders += f", {receiver} \\in {known.kinds[declared.receiver]}"
+            binders += f", {receiver} \\in {tla_names.kinds[declared.receiver]}"
             if declared.sender == declared.receiver:
                 present.append(binary(Text(receiver), "#", sender))
     else:
-        sender_name, place = bind_variable(expression.sender, place)
-        receiver, place = bind_variable(expression.receiver, place)
-        link = f"{known.links[declared.sender, declared.receiver]}[<<{sender_name}, {receiver}>>]"
-        binders = f"{sender_name} \\in {known.kinds[declared.sender]}, {receiver} \\in {known.kinds[declared.receiver]}"
+        sender_name, context = bind_variable(expression.sender, context)
+        receiver, context = bind_variable(expression.receiver, context)
+        link = f"{tla_names.links[declared.sender, declared.receiver]}[<<{sender_name}, {receiver}>>]"
+        senders = tla_names.kinds[declared.sender]
+        binders = f"{sender_name} \\in {senders}, {receiver} \\in {tla_names.kinds[declared.receiver]}"
         wanted = [(declared, expression.parameters)]
         if expression.later is not None:
-            wanted.append((known.instance.protocol.message(expression.later[0]), expression.later[1]))
-        bag = known.instance.network.reordering
-        names = [place.names.allocate("m" if bag else "i") for _ in wanted]
+            wanted.append((tla_names.instance.protocol.message(expression.later[0]), expression.later[1]))
+        bag = tla_names.instance.network.reordering
+        names = [context.names.allocate("m" if bag else "i") for _ in wanted]
         binders += f" : {_get_quantifier_symbol(expression.quantifier)} {', '.join(names)} \\in "
         binders += f"BagToSet({link})" if bag else f"1 .. Len({link})"
         if expression.is_beside:
@@ -388,7 +391,10 @@ def _translate_in_flight(expression: ir.MessageQuantification, place: Context) -
         for name, (message, parameters) in zip(names, wanted, strict=True):
             bind_message(message, parameters, name if bag else f"{link}[{name}]")
     return _quantify(
-        expression.quantifier, binders, present, translate_expression(expression.body, _extend_context(place, bindings))
+        expression.quantifier,
+        binders,
+        present,
+        translate_expression(expression.body, _extend_context(context, bindings)),
     )
 
 
@@ -425,18 +431,18 @@ def _translate_neighbour(expression: ir.Neighbour, process: Text, tla_names: Tla
     return Text(f"{base} + ((({process.as_operand()} - {base}) + {offset}) % {count})", SUM)
 
 
-def _translate_application(expression: ir.Apply, place: Context) -> Text:
+def _translate_application(expression: ir.Apply, context: Context) -> Text:
     """Translate a use of a definition. It is inlined if it reads a variable that the handler has already changed."""
-    protocol = place.known.instance.protocol
+    protocol = context.tla_names.instance.protocol
     body = inline_definitions(expression, protocol)
     own = [
         part.variable
         for part in walk_expression(body)
         if isinstance(part, ir.Read) and isinstance(part.process, ir.Self)
     ]
-    if any(place.own(variable) is not None for variable in own):
-        return translate_expression(body, place)
-    process = [] if expression.process is None else [translate_expression(expression.process, place).text]
-    arguments = [*process, *(translate_expression(argument, place).text for argument in expression.arguments)]
-    name = place.known.definitions[expression.definition]
+    if any(context.own(variable) is not None for variable in own):
+        return translate_expression(body, context)
+    process = [] if expression.process is None else [translate_expression(expression.process, context).text]
+    arguments = [*process, *(translate_expression(argument, context).text for argument in expression.arguments)]
+    name = context.tla_names.definitions[expression.definition]
     return Text(f"{name}({', '.join(arguments)})" if arguments else name)

@@ -72,7 +72,7 @@ def export_induction_check(instance: Instance, symmetry: bool = False) -> Induct
     reasons: list[str] = []
     export = build_export(instance, name, symmetry, lambda module: reasons.extend(annotate(module)))
     module = export.module
-    new = module.known.names.allocate
+    new = module.tla_names.names.allocate
     names = _Names(
         inductive=new("IndInv"),
         stay=new("Stay"),
@@ -149,7 +149,7 @@ def _describe_usage(module: TlaModule, name: str, names: _Names, reasons: list[s
     yield "invariant. It does not cover other sizes, states beyond the bounds, or steps that would exceed a bound,"
     yield "because the actions disable such steps. A counterexample remains valid without the bounds, because its"
     yield "step is a step of the protocol."
-    broadcast = [m.name for m in module.instance.protocol.messages if m.name in module.known.broadcast_only]
+    broadcast = [m.name for m in module.instance.protocol.messages if m.name in module.tla_names.broadcast_only]
     if broadcast:
         yield from (
             "",
@@ -163,32 +163,34 @@ def _describe_usage(module: TlaModule, name: str, names: _Names, reasons: list[s
 
 def _build_domains(module: TlaModule, names: _Names) -> dict[str, str]:
     """Return the set of values of each state variable within the bounds."""
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     domains: dict[str, str] = {}
     for kind in instance.protocol.kinds:
-        members = known.kinds[kind.name]
+        members = tla_names.kinds[kind.name]
         for variable in kind.variables:
             where = (kind.name, variable.name)
             cap = instance.caps.variables.get(where)
-            naturals = _interval(module, where, variable.name, cap, module.ranges.kept.get(where), variable.type)
-            of = set_of_values(variable.type, known, naturals)
-            domains[known.variables[where]] = f"[{members} -> {of}]"
+            naturals = _interval(
+                module, where, variable.name, cap, module.ranges.between_steps.get(where), variable.type
+            )
+            type_ = set_of_values(variable.type, tla_names, naturals)
+            domains[tla_names.variables[where]] = f"[{members} -> {type_}]"
         for timer in kind.timers:
-            domains[known.armed[kind.name, timer.name]] = f"[{members} -> BOOLEAN]"
-        if kind.name in known.up:
-            domains[known.up[kind.name]] = f"[{members} -> BOOLEAN]"
+            domains[tla_names.armed[kind.name, timer.name]] = f"[{members} -> BOOLEAN]"
+        if kind.name in tla_names.up:
+            domains[tla_names.up[kind.name]] = f"[{members} -> BOOLEAN]"
     if module.sides:
         domains[module.sides] = (
             "{{}} \\cup {{side, Processes \\ side} : side \\in ((SUBSET Processes) \\ {{}, Processes})}"
         )
     for fault, counter in module.counters.items():
         assert fault.up_to is not None
-        domains[counter] = f"0 .. {known.limit(fault, counter, fault.up_to).text}"
+        domains[counter] = f"0 .. {tla_names.limit(fault, counter, fault.up_to).text}"
     if module.messages:
         domains[module.messages] = f"SUBSET {names.message}"
     for (sender, receiver), link in module.links.items():
         waiting = _build_link_domain(module, names.on_links[link])
-        domains[link] = f"[{known.kinds[sender]} \\X {known.kinds[receiver]} -> {waiting}]"
+        domains[link] = f"[{tla_names.kinds[sender]} \\X {tla_names.kinds[receiver]} -> {waiting}]"
     if module.led:
         domains[module.led] = f"SUBSET ({_build_history_domain(module)})"
     return domains
@@ -198,16 +200,16 @@ def _build_history_domain(module: TlaModule) -> str:
     leader = module.instance.protocol.leader
     assert leader is not None
     low, high = module.ranges.token
-    return f"{module.known.kinds[leader.kind]} \\X ({low} .. {high})"
+    return f"{module.tla_names.kinds[leader.kind]} \\X ({low} .. {high})"
 
 
 def _interval(
-    module: TlaModule, where: object, wanted: str, cap: int | None, held: tuple[int, int] | None, of: Type
+    module: TlaModule, where: object, base_name: str, cap: int | None, held: tuple[int, int] | None, type_: Type
 ) -> str:
     """Return the range of a `nat` between steps: up to its bound, or to its initial value if that is larger."""
-    if held is None or not isinstance(find_numeric_type(of), NatType):
+    if held is None or not isinstance(find_numeric_type(type_), NatType):
         return "Nat"
-    high = module.known.limit(where, wanted, cap).text if cap is not None and cap == held[1] else str(held[1])
+    high = module.tla_names.limit(where, base_name, cap).text if cap is not None and cap == held[1] else str(held[1])
     return f"(0 .. {high})"
 
 
@@ -215,9 +217,11 @@ def _build_link_domain(module: TlaModule, message: str) -> str:
     """Return the set of a link's possible contents: up to its bound, or to what initialization sends if more."""
     instance = module.instance
     most = compute_link_capacity(instance)
-    inside = module.known.names.open_scope()
+    inside = module.tla_names.names.open_scope()
     if not instance.network.reordering:
-        limit = module.known.limit("channel", "channel", instance.channel).text if most == instance.channel else most
+        limit = (
+            module.tla_names.limit("channel", "channel", instance.channel).text if most == instance.channel else most
+        )
         length = inside.allocate("length")
         return f"UNION {{[1 .. {length} -> {message}] : {length} \\in 0 .. {limit}}}"
     kinds = ["{EmptyBag}"]
@@ -246,28 +250,28 @@ def _union(module: TlaModule, messages: Iterable[ir.Message]) -> str:
 
 
 def _build_message_set(module: TlaModule, message: ir.Message) -> str:
-    known, instance = module.known, module.instance
-    inside = known.names.open_scope()
+    tla_names, instance = module.tla_names, module.instance
+    inside = tla_names.names.open_scope()
     binders: list[str] = []
 
-    def bound(wanted: str, values: str) -> Text:
-        name = inside.allocate(wanted)
+    def bound(base_name: str, values: str) -> Text:
+        name = inside.allocate(base_name)
         binders.append(f"{name} \\in {values}")
         return Text(name)
 
     sender = Text("")
     receiver = None
     if module.messages:
-        sender = bound("sender", known.kinds[message.sender])
-        if message.name not in known.broadcast_only:
-            receiver = bound("receiver", known.kinds[message.receiver])
+        sender = bound("sender", tla_names.kinds[message.sender])
+        if message.name not in tla_names.broadcast_only:
+            receiver = bound("receiver", tla_names.kinds[message.receiver])
     given = []
-    for position, (name, of) in enumerate(message.parameters):
+    for position, (name, type_) in enumerate(message.parameters):
         where = (message.name, position)
         cap = instance.caps.arguments.get(where)
-        naturals = _interval(module, where, f"{message.name}_{name}", cap, module.ranges.arriving.get(where), of)
-        given.append(bound(name, set_of_values(of, known, naturals)))
-    message_record = record(message, given, sender, receiver, known).text
+        naturals = _interval(module, where, f"{message.name}_{name}", cap, module.ranges.arriving.get(where), type_)
+        given.append(bound(name, set_of_values(type_, tla_names, naturals)))
+    message_record = record(message, given, sender, receiver, tla_names).text
     return f"{{{message_record} : {', '.join(binders)}}}" if binders else f"{{{message_record}}}"
 
 
@@ -314,10 +318,10 @@ def _define_element_filter(
 
     The filter consists of the clauses that constrain each element independently, applied to a singleton set.
     """
-    module, known = export.module, export.module.known
+    module, tla_names = export.module, export.module.tla_names
     if sort is ir.MessageQuantification:
         subject = "a single message"
-        known = replace(known, messages=f"{{{one}}}")
+        tla_names = replace(tla_names, messages=f"{{{one}}}")
         barred: tuple[type[ir.MessageQuantification] | type[ir.LeaderQuantification], ...] = (
             ir.MessageQuantification,
             ir.LeaderQuantification,
@@ -325,12 +329,12 @@ def _define_element_filter(
     else:
         # The leader history is enumerated after the messages, so its filter may refer to them.
         subject = "a single entry of the leader history"
-        known = replace(known, led=f"{{{one}}}")
+        tla_names = replace(tla_names, led=f"{{{one}}}")
         barred = (ir.LeaderQuantification,)
     if not (module.messages if sort is ir.MessageQuantification else module.led):
         return ""
     parts = [
-        translate_property(stated.declared, replace(module, known=known))
+        translate_property(stated.declared, replace(module, tla_names=tla_names))
         for stated in export.stated
         if stated.declared is not None and _of_each(_inline(stated.declared.expression, module), sort, barred)
     ]
@@ -370,12 +374,14 @@ def _inline(expression: ir.Expression, module: TlaModule) -> ir.Expression:
     return inline_definitions(expression, module.instance.protocol)
 
 
-def _find_variables_read(one: StateInvariant, module: TlaModule) -> frozenset[str]:
+def _find_variables_read(state_invariant: StateInvariant, module: TlaModule) -> frozenset[str]:
     """Return the state variables that a property reads."""
-    variables = frozenset(variable for expression in one.expressions for variable in _read_by(expression, module))
-    if one.declared is None and one.expressions:
+    variables = frozenset(
+        variable for expression in state_invariant.expressions for variable in _read_by(expression, module)
+    )
+    if state_invariant.declared is None and state_invariant.expressions:
         variables |= _up_of_leader(module)
-    return variables | {module.led} if one.looks_at_led else variables
+    return variables | {module.led} if state_invariant.looks_at_led else variables
 
 
 def _find_leadership_variables(module: TlaModule) -> frozenset[str]:
@@ -387,19 +393,19 @@ def _find_leadership_variables(module: TlaModule) -> frozenset[str]:
 
 def _up_of_leader(module: TlaModule) -> frozenset[str]:
     leader = module.instance.protocol.leader
-    return frozenset(up for kind, up in module.known.up.items() if leader is not None and kind == leader.kind)
+    return frozenset(up for kind, up in module.tla_names.up.items() if leader is not None and kind == leader.kind)
 
 
 def _read_by(expression: ir.Expression, module: TlaModule) -> Iterator[str]:
-    known, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     for part in walk_expression(_inline(expression, module)):
         match part:
             case ir.Read(process, variable) if isinstance(process.type, ProcessType):
-                yield known.variables[process.type.kind, variable]
+                yield tla_names.variables[process.type.kind, variable]
             case ir.IsArmed(process, timer) if isinstance(process.type, ProcessType):
-                yield known.armed[process.type.kind, timer]
-            case ir.IsUp(process) if isinstance(process.type, ProcessType) and process.type.kind in known.up:
-                yield known.up[process.type.kind]
+                yield tla_names.armed[process.type.kind, timer]
+            case ir.IsUp(process) if isinstance(process.type, ProcessType) and process.type.kind in tla_names.up:
+                yield tla_names.up[process.type.kind]
             case ir.MessageQuantification():
                 message = protocol.message(part.message)
                 yield module.messages or module.links[message.sender, message.receiver]
@@ -411,15 +417,15 @@ def _read_by(expression: ir.Expression, module: TlaModule) -> Iterator[str]:
 
 def _define_constants(module: TlaModule, names: _Names) -> str:
     """Return the operator that initializes the constants for Apalache."""
-    known, instance = module.known, module.instance
-    if not known.types:
+    tla_names, instance = module.tla_names, module.instance
+    if not tla_names.types:
         return ""
-    lines = [f"none = {NONE_OF[known.types['none']]}"]
+    lines = [f"none = {NONE_OF[tla_names.types['none']]}"]
     for kind, count in zip(instance.protocol.kinds, instance.sizes, strict=True):
         if not kind.ordered:
             members = ", ".join(f'"{kind.name}{number + 1}_OF_{PROCESS}"' for number in range(count))
-            lines.append(f"{known.kinds[kind.name]} = {{{members}}}")
-    lines += [f"{name} = {value}" for name, value in known.bounds.items()]
+            lines.append(f"{tla_names.kinds[kind.name]} = {{{members}}}")
+    lines += [f"{name} = {value}" for name, value in tla_names.bounds.items()]
     return f"\\* The values of the constants, for Apalache.\n{names.constants} ==\n" + "".join(
         f"  /\\ {line}\n" for line in lines
     )

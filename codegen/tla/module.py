@@ -108,8 +108,8 @@ def build_export(
         len(instance.protocol.kinds) > 1 or instance.protocol.kinds[0].ordered
     ):
         refuse_founders(instance.protocol)
-    known = _allocate_names(instance, name)
-    module = TlaModule(known, infer_ranges(instance))
+    tla_names = _allocate_names(instance, name)
+    module = TlaModule(tla_names, infer_ranges(instance))
     _declare(module)
     declared(module)
     helpers = _translate_definitions(module)
@@ -136,7 +136,7 @@ def format_module(name: str, parts: list[str]) -> str:
 def _define_symmetry(module: TlaModule, wanted: bool) -> str:
     instance = module.instance
     symmetric = [
-        module.known.kinds[kind.name]
+        module.tla_names.kinds[kind.name]
         for kind, count in zip(instance.protocol.kinds, instance.sizes, strict=True)
         if wanted and not kind.ordered and count > 1
     ]
@@ -151,56 +151,56 @@ def _define_symmetry(module: TlaModule, wanted: bool) -> str:
 def _allocate_names(instance: Instance, name: str) -> TlaNames:
     protocol = instance.protocol
     names = Names([*KEYWORDS.split(), name])
-    known = TlaNames(instance, names)
+    tla_names = TlaNames(instance, names)
     base = 0
     for kind, count in zip(protocol.kinds, instance.sizes, strict=True):
-        known.kinds[kind.name] = names.allocate(kind.name)
+        tla_names.kinds[kind.name] = names.allocate(kind.name)
         if kind.ordered:
-            known.bases[kind.name] = base
+            tla_names.bases[kind.name] = base
             base += count
     for kind in protocol.kinds:
         for variable in kind.variables:
-            known.variables[kind.name, variable.name] = names.allocate(variable.name)
+            tla_names.variables[kind.name, variable.name] = names.allocate(variable.name)
         for timer in kind.timers:
-            known.armed[kind.name, timer.name] = names.allocate(f"{timer.name}_armed")
+            tla_names.armed[kind.name, timer.name] = names.allocate(f"{timer.name}_armed")
         if may_be_down(instance.faults, kind.name):
-            known.up[kind.name] = names.allocate("up" if len(protocol.kinds) == 1 else f"{kind.name}_up")
+            tla_names.up[kind.name] = names.allocate("up" if len(protocol.kinds) == 1 else f"{kind.name}_up")
     for message in protocol.messages:
         fields = Names(("type", "from", "to"))
         for parameter, _ in message.parameters:
-            known.fields[message.name, parameter] = fields.allocate(parameter)
-    known.founders = names.allocate(FOUNDERS) if find_founder_variables(protocol) else None
+            tla_names.fields[message.name, parameter] = fields.allocate(parameter)
+    tla_names.founders = names.allocate(FOUNDERS) if find_founder_variables(protocol) else None
     for definition in protocol.definitions:
-        known.definitions[definition.name] = names.allocate(definition.name)
-    known.broadcast_only = broadcast_only(instance)
-    return known
+        tla_names.definitions[definition.name] = names.allocate(definition.name)
+    tla_names.broadcast_only = broadcast_only(instance)
+    return tla_names
 
 
 def _declare(module: TlaModule) -> None:
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     protocol = instance.protocol
     for kind in protocol.kinds:
-        module.variables += [known.variables[kind.name, variable.name] for variable in kind.variables]
-        module.variables += [known.armed[kind.name, timer.name] for timer in kind.timers]
-        module.variables += [known.up[kind.name]] if kind.name in known.up else []
+        module.variables += [tla_names.variables[kind.name, variable.name] for variable in kind.variables]
+        module.variables += [tla_names.armed[kind.name, timer.name] for timer in kind.timers]
+        module.variables += [tla_names.up[kind.name]] if kind.name in tla_names.up else []
     if instance.network.is_growing_set:
-        known.messages = known.names.allocate("messages")
+        tla_names.messages = tla_names.names.allocate("messages")
         module.variables.append(module.messages)
     else:
         for message in protocol.messages:
             pair = (message.sender, message.receiver)
             if pair not in module.links:
                 wanted = "links" if len(protocol.kinds) == 1 else f"links_{message.sender}_{message.receiver}"
-                known.links[pair] = known.names.allocate(wanted)
+                tla_names.links[pair] = tla_names.names.allocate(wanted)
         module.variables += module.links.values()
     if may_be_split(instance.faults):
-        module.sides = known.names.allocate("sides")
+        module.sides = tla_names.names.allocate("sides")
         module.variables.append(module.sides)
     for fault in instance.bounded_faults:
-        module.counters[fault] = known.names.allocate(_pluralize(fault.kind.value.replace(" ", "_")))
+        module.counters[fault] = tla_names.names.allocate(_pluralize(fault.kind.value.replace(" ", "_")))
         module.variables.append(module.counters[fault])
     if protocol.leader is not None:
-        known.led = known.names.allocate("led")
+        tla_names.led = tla_names.names.allocate("led")
         module.variables.append(module.led)
 
 
@@ -213,30 +213,30 @@ def _pluralize(name: str) -> str:
 
 def _translate_definitions(module: TlaModule) -> list[str]:
     """Return the protocol's definitions in dependency order, followed by the definitions of leadership."""
-    known = module.known
+    tla_names = module.tla_names
     texts = []
     for definition in sort_callees_first(module.instance.protocol.definitions):
-        names = known.names.open_scope()
+        names = tla_names.names.open_scope()
         parameters = {parameter.identity: Text(names.allocate(parameter.name)) for parameter in definition.parameters}
         listed = [*(["self"] if definition.kind else []), *(parameter.text for parameter in parameters.values())]
-        head = known.definitions[definition.name] + (f"({', '.join(listed)})" if listed else "")
-        body = translate_expression(definition.body, Context(known, Text("self"), parameters, names))
+        head = tla_names.definitions[definition.name] + (f"({', '.join(listed)})" if listed else "")
+        body = translate_expression(definition.body, Context(tla_names, Text("self"), parameters, names))
         texts.append(f"{quote_source(module, [definition.span])}{head} == {body.text}\n")
     return [*texts, *_define_leadership(module)]
 
 
 def _define_leadership(module: TlaModule) -> list[str]:
-    known, leader = module.known, module.instance.protocol.leader
+    tla_names, leader = module.tla_names, module.instance.protocol.leader
     if leader is None:
         return []
-    inside = Context(known, Text("self"), {}, known.names.open_scope())
-    up = [Text(f"{known.up[leader.kind]}[self]")] if leader.kind in known.up else []
+    inside = Context(tla_names, Text("self"), {}, tla_names.names.open_scope())
+    up = [Text(f"{tla_names.up[leader.kind]}[self]")] if leader.kind in tla_names.up else []
     leads = all_of((*up, translate_expression(leader.condition, inside)))
-    kind = known.kinds[leader.kind]
-    known.definitions["leads"] = known.names.allocate("Leads")
-    known.definitions["token of"] = known.names.allocate("Token")
-    leads_name, token = known.definitions["leads"], known.definitions["token of"]
-    leaders_type = f"\\* @type: () => {known.types[module.led]};\n" if known.types else ""
+    kind = tla_names.kinds[leader.kind]
+    tla_names.definitions["leads"] = tla_names.names.allocate("Leads")
+    tla_names.definitions["token of"] = tla_names.names.allocate("Token")
+    leads_name, token = tla_names.definitions["leads"], tla_names.definitions["token of"]
+    leaders_type = f"\\* @type: () => {tla_names.types[module.led]};\n" if tla_names.types else ""
     return [
         f"""{quote_source(module, [leader.span])}{leads_name}(self) == {leads.text}
 {token}(self) == {translate_expression(leader.token, inside).text}
@@ -250,18 +250,18 @@ Remember == {module.led}' = {module.led} \\cup Leaders'
 
 def _define_operators(module: TlaModule) -> str:
     """Return the definitions of the ordered process types and of the helper operators that the export needs."""
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     lines: Lines = []
     for kind, count in zip(instance.protocol.kinds, instance.sizes, strict=True):
         if kind.ordered:
-            base = known.bases[kind.name]
-            lines.append(f"{known.kinds[kind.name]} == {base} .. {base + count - 1}  \\* an ordered process type")
-    if "Minimum" in known.uses:
+            base = tla_names.bases[kind.name]
+            lines.append(f"{tla_names.kinds[kind.name]} == {base} .. {base + count - 1}  \\* an ordered process type")
+    if "Minimum" in tla_names.uses:
         lines.append("Minimum(r, l) == IF r < l THEN r ELSE l")
-    if "Maximum" in known.uses:
+    if "Maximum" in tla_names.uses:
         lines.append("Maximum(r, l) == IF r > l THEN r ELSE l")
     if module.sides:
-        processes = " \\cup ".join(known.kinds.values())
+        processes = " \\cup ".join(tla_names.kinds.values())
         lines += ["", "\\* All processes, and the two sides of a network partition."]
         lines.append(f"Processes == {processes}")
         lines.append(f"Connected(r, l) == \\A k \\in {module.sides} : (r \\in k) <=> (l \\in k)")
@@ -272,24 +272,24 @@ def _define_operators(module: TlaModule) -> str:
 
 
 def _define_init(module: TlaModule) -> str:
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     parts: list[str] = []
     sent: list[str] = []
     asserted: list[str] = []
     for kind in instance.protocol.kinds:
         effects = _run_initialization(module, kind, Text("self"))
-        members = known.kinds[kind.name]
+        members = tla_names.kinds[kind.name]
         for demand in effects.demands:
             condition = bind_used_lets(effects, demand.condition).text
             asserted.append(f'\\A self \\in {members} : Assert({condition}, "{demand.message}")')
         for variable in kind.variables:
             after = bind_used_lets(effects, effects.values[variable.name]).text
-            parts.append(f"{known.variables[kind.name, variable.name]} = [self \\in {members} |-> {after}]")
+            parts.append(f"{tla_names.variables[kind.name, variable.name]} = [self \\in {members} |-> {after}]")
         for timer in kind.timers:
             armed = bind_used_lets(effects, effects.armed[timer.name]).text
-            parts.append(f"{known.armed[kind.name, timer.name]} = [self \\in {members} |-> {armed}]")
-        if kind.name in known.up:
-            parts.append(f"{known.up[kind.name]} = [self \\in {members} |-> TRUE]")
+            parts.append(f"{tla_names.armed[kind.name, timer.name]} = [self \\in {members} |-> {armed}]")
+        if kind.name in tla_names.up:
+            parts.append(f"{tla_names.up[kind.name]} = [self \\in {members} |-> TRUE]")
         if effects.sent.text != "{}":
             sent.append(f"UNION {{{bind_used_lets(effects, effects.sent).text} : self \\in {members}}}")
     if module.messages:
@@ -298,7 +298,7 @@ def _define_init(module: TlaModule) -> str:
     for (sender, receiver), link in module.links.items():
         effects = _run_initialization(module, instance.protocol.kind(sender), Text("l[1]"))
         out = bind_used_lets(effects, effects.out.get((sender, receiver), empty_link(effects))).text
-        parts.append(f"{link} = [l \\in {known.kinds[sender]} \\X {known.kinds[receiver]} |-> {out}]")
+        parts.append(f"{link} = [l \\in {tla_names.kinds[sender]} \\X {tla_names.kinds[receiver]} |-> {out}]")
     parts += [f"{module.sides} = {{}}"] if module.sides else []
     parts += [f"{counter} = 0" for counter in module.counters.values()]
     parts += [f"{module.led} = Leaders"] if module.led else []
@@ -346,7 +346,7 @@ def _define_next(module: TlaModule) -> str:
 
 
 def _type_of_vars(module: TlaModule) -> str:
-    types = module.known.types
+    types = module.tla_names.types
     return f"\\* @type: <<{', '.join(types[variable] for variable in module.variables)}>>;\n" if types else ""
 
 
@@ -382,20 +382,20 @@ def _build_link_disjuncts(module: TlaModule, link: str, sender: str, receiver: s
 
 def format_header(module: TlaModule, *more: str) -> str:
     """Return the header comment, with the extra lines `more`, and the EXTENDS, CONSTANTS and VARIABLES sections."""
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     protocol = instance.protocol
     lines = [f"The protocol `{protocol.name}`, generated by Oneleader from {protocol.source.name}."]
     lines += [f'"{protocol.description}"'] if protocol.description else []
     network = [n for n in ("loss", "duplication", "reordering") if getattr(instance.network, n)]
     lines += ["", f"network: {', '.join(network) or 'reliable'}"]
     lines += [*describe_assumptions(instance), *more]
-    constants = [known.kinds[kind.name] for kind in protocol.kinds if not kind.ordered]
-    constants += ["none", *([known.founders] if known.founders is not None else []), *known.bounds]
+    constants = [tla_names.kinds[kind.name] for kind in protocol.kinds if not kind.ordered]
+    constants += ["none", *([tla_names.founders] if tla_names.founders is not None else []), *tla_names.bounds]
     modules = ["Integers", "FiniteSets", "Sequences", "TLC"]
     modules += ["Bags"] if module.links and instance.network.reordering else []
     text_of = format_comment("\\*", lines)
-    text_of += f"EXTENDS {', '.join(modules)}\n\n{_format_declaration('CONSTANTS', constants, known)}\n"
-    return text_of + _format_declaration("VARIABLES", module.variables, known)
+    text_of += f"EXTENDS {', '.join(modules)}\n\n{_format_declaration('CONSTANTS', constants, tla_names)}\n"
+    return text_of + _format_declaration("VARIABLES", module.variables, tla_names)
 
 
 def _format_declaration(word: str, names: list[str], tla_names: TlaNames) -> str:
@@ -423,14 +423,16 @@ def _count_founders(instance: Instance) -> int:
 
 def format_constants(module: TlaModule) -> list[str]:
     """Return the CONSTANTS section of a TLC configuration."""
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     lines = ["CONSTANTS", "  none = none"]
     for kind, count in zip(instance.protocol.kinds, instance.sizes, strict=True):
         if not kind.ordered:
             # TLC treats the letter before `_` in `c_client1` as a type, and refuses to compare different types.
             prefix = "the_" if "_" in kind.name[:2] else ""
-            members = ", ".join(known.names.allocate(f"{prefix}{kind.name}{number + 1}") for number in range(count))
-            lines.append(f"  {known.kinds[kind.name]} = {{{members}}}")
-            if known.founders is not None:
-                lines.append(f"  {known.founders} = {{{', '.join(members.split(', ')[: _count_founders(instance)])}}}")
-    return lines + [f"  {name} = {value}" for name, value in known.bounds.items()]
+            members = ", ".join(tla_names.names.allocate(f"{prefix}{kind.name}{number + 1}") for number in range(count))
+            lines.append(f"  {tla_names.kinds[kind.name]} = {{{members}}}")
+            if tla_names.founders is not None:
+                lines.append(
+                    f"  {tla_names.founders} = {{{', '.join(members.split(', ')[: _count_founders(instance)])}}}"
+                )
+    return lines + [f"  {name} = {value}" for name, value in tla_names.bounds.items()]

@@ -29,10 +29,10 @@ class StateInvariant:
 
 def translate_invariants(module: TlaModule) -> list[StateInvariant]:
     """Return all state invariants except `TypeOK`, with the spec's own first."""
-    known, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     definitions = []
     for prop in select_properties(protocol, *IN_EVERY_STATE):
-        name = known.names.allocate(prop.name)
+        name = tla_names.names.allocate(prop.name)
         definition = f"{quote_source(module, [prop.span])}{name} == {translate_property(prop, module)}\n"
         definitions.append(StateInvariant(name, definition, (prop.expression,), False, prop))
     return [*definitions, *_define_standard_properties(module)]
@@ -40,17 +40,17 @@ def translate_invariants(module: TlaModule) -> list[StateInvariant]:
 
 def translate_step_properties(module: TlaModule) -> list[tuple[str, str]]:
     """Return the names and definitions of the step properties."""
-    known, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     definitions = []
     for prop in select_properties(protocol, PropertyKind.STEP):
-        name = known.names.allocate(prop.name)
+        name = tla_names.names.allocate(prop.name)
         read = _state_variables(module, sorted(reads_of_step(protocol, prop)))
         reads, before = f"<<{', '.join(read)}>>", ""
-        if known.types:
+        if tla_names.types:
             # Apalache needs an annotation to tell a tuple with elements of one type from a sequence.
-            of = ", ".join(known.types[variable] for variable in read)
-            tuple_name = known.names.allocate(f"read_by_{name}")
-            before, reads = f"\\* @type: <<{of}>>;\n{tuple_name} == {reads}\n", tuple_name
+            type_ = ", ".join(tla_names.types[variable] for variable in read)
+            tuple_name = tla_names.names.allocate(f"read_by_{name}")
+            before, reads = f"\\* @type: <<{type_}>>;\n{tuple_name} == {reads}\n", tuple_name
         definitions.append(
             (
                 name,
@@ -67,7 +67,7 @@ def translate_witnesses(module: TlaModule) -> list[tuple[str, str]]:
     """Return the names and definitions of the negated `reachable` properties. A violation of one is a witness."""
     definitions = []
     for prop in select_properties(module.instance.protocol, PropertyKind.REACHABLE):
-        name = module.known.names.allocate(f"never_{prop.name}")
+        name = module.tla_names.names.allocate(f"never_{prop.name}")
         description = (
             "\\* The negation of a `reachable` property. A violation of this invariant is a run that reaches it."
         )
@@ -82,49 +82,51 @@ def translate_witnesses(module: TlaModule) -> list[tuple[str, str]]:
 
 def translate_property(prop: Property, module: TlaModule) -> str:
     """Translate a property, quantified over its process type: existentially if `reachable`, otherwise universally."""
-    known = module.known
+    tla_names = module.tla_names
     me = None if prop.about is None else Text("self")
-    body = translate_expression(prop.expression, Context(known, me, {}, known.names.open_scope())).text
+    body = translate_expression(prop.expression, Context(tla_names, me, {}, tla_names.names.open_scope())).text
     if prop.about is None:
         return body
     quantifier = "\\E" if prop.kind is PropertyKind.REACHABLE else "\\A"
-    return f"{quantifier} self \\in {known.kinds[prop.about]} : {body}"
+    return f"{quantifier} self \\in {tla_names.kinds[prop.about]} : {body}"
 
 
 def define_type_invariant(module: TlaModule) -> str:
     """Return the definition of the type invariant `TypeOK`."""
-    known = module.known
+    tla_names = module.tla_names
     parts = []
     for kind in module.instance.protocol.kinds:
-        members = known.kinds[kind.name]
+        members = tla_names.kinds[kind.name]
         for variable in kind.variables:
-            of = set_of_values(variable.type, known)
-            parts.append(f"{known.variables[kind.name, variable.name]} \\in [{members} -> {of}]")
-        booleans = [known.armed[kind.name, timer.name] for timer in kind.timers]
-        booleans += [known.up[kind.name]] if kind.name in known.up else []
+            type_ = set_of_values(variable.type, tla_names)
+            parts.append(f"{tla_names.variables[kind.name, variable.name]} \\in [{members} -> {type_}]")
+        booleans = [tla_names.armed[kind.name, timer.name] for timer in kind.timers]
+        booleans += [tla_names.up[kind.name]] if kind.name in tla_names.up else []
         parts += [f"{name} \\in [{members} -> BOOLEAN]" for name in booleans]
     return "TypeOK ==\n" + "".join(f"  /\\ {part}\n" for part in parts or ["TRUE"])
 
 
 def _state_variables(module: TlaModule, places: list[tuple[str, str]]) -> Lines:
     """Return the TLA+ variables that store the given variables, timers or `up` flags of the protocol."""
-    known = module.known
-    variables = [known.variables.get(where) or known.armed.get(where) or known.up.get(where[0]) for where in places]
+    tla_names = module.tla_names
+    variables = [
+        tla_names.variables.get(where) or tla_names.armed.get(where) or tla_names.up.get(where[0]) for where in places
+    ]
     return [variable for variable in variables if variable is not None]
 
 
 def _define_standard_properties(module: TlaModule) -> list[StateInvariant]:
-    known, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     leader = protocol.leader
     if leader is None:
         return []
-    led, kind = module.led, known.kinds[leader.kind]
-    leads, token = known.definitions["leads"], known.definitions["token of"]
+    led, kind = module.led, tla_names.kinds[leader.kind]
+    leads, token = tla_names.definitions["leads"], tla_names.definitions["token of"]
 
     def state(
-        wanted: str, description: str, formula: str, looks_at_led: bool, *expressions: Expression
+        base_name: str, description: str, formula: str, looks_at_led: bool, *expressions: Expression
     ) -> StateInvariant:
-        name = known.names.allocate(wanted)
+        name = tla_names.names.allocate(base_name)
         return StateInvariant(name, f"\\* {description}\n{name} ==\n  {formula}\n", expressions, looks_at_led)
 
     definitions = [
@@ -144,16 +146,16 @@ def _define_standard_properties(module: TlaModule) -> list[StateInvariant]:
         ),
     ]
     if leader.elected_by is not None:
-        inside = Context(known, Text("self"), {}, known.names.open_scope())
+        inside = Context(tla_names, Text("self"), {}, tla_names.names.open_scope())
         assert isinstance(leader.elected_by.type, SetType)
-        of = leader.elected_by.type.of.kind
-        quorum = quorum_name(protocol, of)
+        type_ = leader.elected_by.type.of.kind
+        quorum = quorum_name(protocol, type_)
         judged = is_own_quorum(protocol, leader.elected_by) or (
             leader.elected_by if quorum is None else Apply(quorum, None, (leader.elected_by,), BOOL)
         )
         holds = translate_expression(judged, inside)
         if quorum is None:
-            holds = binary(Text(f"2 * Cardinality({holds.text})"), ">", Text(f"Cardinality({known.kinds[of]})"))
+            holds = binary(Text(f"2 * Cardinality({holds.text})"), ">", Text(f"Cardinality({tla_names.kinds[type_]})"))
         formula = implies(Text(f"{leads}(self)"), holds)
         definitions.append(
             state(

@@ -35,19 +35,19 @@ def define_tick(module: TlaModule) -> None:
 
 
 def _for_all(module: TlaModule, kind: str, condition: Text) -> Text:
-    return Text(f"\\A self \\in {module.known.kinds[kind]} : {condition.text}", OTHER)
+    return Text(f"\\A self \\in {module.tla_names.kinds[kind]} : {condition.text}", OTHER)
 
 
 def _update_clock(module: TlaModule, kind: str, variable: str, more: str) -> tuple[str, str]:
     """Return a clock variable and its next value, which is `more` for each process. `COUNT` is the old value."""
-    of = module.known.variables[kind, variable]
-    return of, f"[self \\in {module.known.kinds[kind]} |-> {more.replace('COUNT', f'{of}[self]')}]"
+    target = module.tla_names.variables[kind, variable]
+    return target, f"[self \\in {module.tla_names.kinds[kind]} |-> {more.replace('COUNT', f'{target}[self]')}]"
 
 
 def _pauses_may_last(module: TlaModule, clocks: Clocks) -> Iterator[Text]:
     for pause in clocks.pauses:
         if pause.lasted is not None:
-            lasted = module.known.variables[pause.kind, pause.lasted]
+            lasted = module.tla_names.variables[pause.kind, pause.lasted]
             paused = Text(f"{module.get_pause_variable(pause.kind)}[self]")
             yield _for_all(module, pause.kind, implies(paused, Text(f"{lasted}[self] < {pause.longest}", COMPARISON)))
 
@@ -64,7 +64,7 @@ def _advance_pauses(module: TlaModule, clocks: Clocks) -> dict[str, str]:
 def _timers_may_wait(module: TlaModule, clocks: Clocks) -> Iterator[Text]:
     for clock in clocks.timers:
         if clock.longest <= clock.top:
-            count = module.known.variables[clock.kind, clock.variable]
+            count = module.tla_names.variables[clock.kind, clock.variable]
             early = Text(f"{count}[self] < {clock.longest}", COMPARISON)
             paused = module.get_pause_variable(clock.kind)
             either = Text(f"{early.text} \\/ {paused}[self]", OTHER) if paused else early
@@ -97,7 +97,7 @@ def _messages_may_wait(module: TlaModule, delay: int) -> Iterator[Text]:
 
 def _age_messages(module: TlaModule, delay: int) -> dict[str, str]:
     """Age each message in flight by one tick. Messages at the maximum age cannot be delivered, and stay at that age."""
-    older = module.known.names.allocate("Older")
+    older = module.tla_names.names.allocate("Older")
     module.definitions.append(
         f"{older}(m) == [m EXCEPT !.{AGE} = IF @ < {delay} THEN @ + 1 ELSE @]  \\* a tick later\n"
     )
@@ -126,22 +126,22 @@ def iter_clock_invariants(module: TlaModule) -> Iterator[ClockInvariant]:
 
     A timer counts exactly while it is armed, a paused process is up, and a running process has a pause duration of 0.
     """
-    known, clocks = module.known, module.instance.protocol.clocks
+    tla_names, clocks = module.tla_names, module.instance.protocol.clocks
     if clocks is None:
         return
     for timer in clocks.timers:
-        armed, count = known.armed[timer.kind, timer.timer], known.variables[timer.kind, timer.variable]
-        text = f"\\A self \\in {known.kinds[timer.kind]} : {armed}[self] <=> {count}[self] >= 0"
+        armed, count = tla_names.armed[timer.kind, timer.timer], tla_names.variables[timer.kind, timer.variable]
+        text = f"\\A self \\in {tla_names.kinds[timer.kind]} : {armed}[self] <=> {count}[self] >= 0"
         yield ClockInvariant(f"{timer.timer}_is_counted", text, frozenset({armed, count}))
     for pause in clocks.pauses:
-        paused = known.variables[pause.kind, pause.variable]
-        up = known.up.get(pause.kind)
-        lasted = None if pause.lasted is None else known.variables[pause.kind, pause.lasted]
+        paused = tla_names.variables[pause.kind, pause.variable]
+        up = tla_names.up.get(pause.kind)
+        lasted = None if pause.lasted is None else tla_names.variables[pause.kind, pause.lasted]
         parts = [] if up is None else [f"({paused}[self] => {up}[self])"]
         parts += [] if lasted is None else [f"({paused}[self] \\/ {lasted}[self] = 0)"]
         if parts:
             both = " /\\ ".join(parts)
-            text = f"\\A self \\in {known.kinds[pause.kind]} : {both}"
+            text = f"\\A self \\in {tla_names.kinds[pause.kind]} : {both}"
             yield ClockInvariant(
                 f"pauses_of_{pause.kind}", text, frozenset(name for name in (paused, up, lasted) if name)
             )

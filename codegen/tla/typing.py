@@ -33,47 +33,54 @@ def annotate(module: TlaModule) -> list[str]:
     Returns:
         The reasons why the module cannot be typed. If there are any, nothing is recorded.
     """
-    known = module.known
+    tla_names = module.tla_names
     if module.links:
         return ["the network keeps messages in per-link queues or bags"]
     reasons: list[str] = []
     optional_types = [
         option.of for option in find_nodes(tuple(list_declared_types(module.instance.protocol)), OptionType)
     ]
-    of_none = sorted({format_apalache_type(of, module) for of in optional_types}) or [PROCESS]
+    of_none = sorted({format_apalache_type(type_, module) for type_ in optional_types}) or [PROCESS]
     if len(of_none) > 1 or of_none[0] not in NONE_OF:
         reasons.append(f"`none` would need several types: {' and '.join(of_none)}")
-    if any(isinstance(of, IntType) and of.low < 0 for of in optional_types):
+    if any(isinstance(type_, IntType) and type_.low < 0 for type_ in optional_types):
         reasons.append("`none` could not be distinguished from negative numbers")
     fields = _fields(module, reasons)
     if reasons:
         return reasons
-    known.types = {"none": of_none[0], **{known.kinds[k.name]: f"Set({_get_process_type(k)})" for k in _kinds(module)}}
+    tla_names.types = {
+        "none": of_none[0],
+        **{tla_names.kinds[k.name]: f"Set({_get_process_type(k)})" for k in _kinds(module)},
+    }
     for kind in _kinds(module):
         process = _get_process_type(kind)
         for variable in kind.variables:
-            known.types[known.variables[kind.name, variable.name]] = (
+            tla_names.types[tla_names.variables[kind.name, variable.name]] = (
                 f"{process} -> {format_apalache_type(variable.type, module)}"
             )
         for timer in kind.timers:
-            known.types[known.armed[kind.name, timer.name]] = f"{process} -> Bool"
-        if kind.name in known.up:
-            known.types[known.up[kind.name]] = f"{process} -> Bool"
+            tla_names.types[tla_names.armed[kind.name, timer.name]] = f"{process} -> Bool"
+        if kind.name in tla_names.up:
+            tla_names.types[tla_names.up[kind.name]] = f"{process} -> Bool"
     if module.messages:
-        known.types[module.messages] = f"Set({{ {', '.join(f'{field}: {of}' for field, of in fields.items())} }})"
+        tla_names.types[module.messages] = (
+            f"Set({{ {', '.join(f'{field}: {type_}' for field, type_ in fields.items())} }})"
+        )
     if module.sides:
-        known.types[module.sides] = f"Set(Set({PROCESS}))"
-    known.types |= dict.fromkeys(module.counters.values(), "Int")
+        tla_names.types[module.sides] = f"Set(Set({PROCESS}))"
+    tla_names.types |= dict.fromkeys(module.counters.values(), "Int")
     leader = module.instance.protocol.leader
     if leader is not None:
-        known.types[module.led] = f"Set(<<{_get_process_type(module.instance.protocol.kind(leader.kind))}, Int>>)"
-    known.padding = {field: _choose_default(of) for field, of in fields.items() if field not in ("type", "from")}
+        tla_names.types[module.led] = f"Set(<<{_get_process_type(module.instance.protocol.kind(leader.kind))}, Int>>)"
+    tla_names.padding = {
+        field: _choose_default(type_) for field, type_ in fields.items() if field not in ("type", "from")
+    }
     return []
 
 
-def format_apalache_type(of: Type, module: TlaModule) -> str:
+def format_apalache_type(type_: Type, module: TlaModule) -> str:
     """Return a type in Apalache's notation."""
-    match of:
+    match type_:
         case BoolType():
             return "Bool"
         case EnumType():
@@ -89,7 +96,7 @@ def format_apalache_type(of: Type, module: TlaModule) -> str:
         case NatType() | IntType() | NumberType():
             return "Int"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _get_process_type(kind: ProcessKind) -> str:
@@ -102,7 +109,7 @@ def _kinds(module: TlaModule) -> tuple[ProcessKind, ...]:
 
 def _fields(module: TlaModule, reasons: list[str]) -> dict[str, str]:
     """Return the type of every field that occurs in a message, and append any conflicts to `reasons`."""
-    known, protocol = module.known, module.instance.protocol
+    tla_names, protocol = module.tla_names, module.instance.protocol
     fields = {"type": "Str"}
     carried: list[set[str]] = []
 
@@ -114,10 +121,10 @@ def _fields(module: TlaModule, reasons: list[str]) -> dict[str, str]:
     for message in protocol.messages:
         carried.append({"type"})
         add("from", _get_process_type(protocol.kind(message.sender)))
-        if message.name not in known.broadcast_only:
+        if message.name not in tla_names.broadcast_only:
             add("to", _get_process_type(protocol.kind(message.receiver)))
         for parameter, of in message.parameters:
-            add(known.fields[message.name, parameter], format_apalache_type(of, module))
+            add(tla_names.fields[message.name, parameter], format_apalache_type(of, module))
     for field, held in fields.items():
         if "->" in held and any(field not in message_fields for message_fields in carried):
             reasons.append(f"there is no default value for messages that lack the field `{field}`")

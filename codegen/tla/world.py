@@ -25,10 +25,10 @@ from oneleader.spec.types import MapType
 def translate_initial_value(variable: Variable, effects: Effects) -> Text:
     """Return the declared initial value of a variable."""
     if variable.founders:
-        assert effects.known.founders is not None
-        return Text(effects.known.founders)
+        assert effects.tla_names.founders is not None
+        return Text(effects.tla_names.founders)
     if isinstance(variable.type, MapType):
-        key = effects.known.kinds[variable.type.key.kind]
+        key = effects.tla_names.kinds[variable.type.key.kind]
         return Text(f"[k \\in {key} |-> {translate_constant(variable.initial).text}]")
     return translate_constant(variable.initial)
 
@@ -42,7 +42,7 @@ def start(module: TlaModule, kind: ProcessKind, effects: Effects) -> None:
 
 def define_fault_actions(module: TlaModule) -> None:
     """Define the actions for the allowed faults and for recovery from them."""
-    known, instance = module.known, module.instance
+    tla_names, instance = module.tla_names, module.instance
     for fault, step in instance.steps_of_faults:
         match step:
             case ProcessStep():
@@ -56,7 +56,7 @@ def define_fault_actions(module: TlaModule) -> None:
     for kind in instance.protocol.kinds:
         if module.get_pause_variable(kind.name):
             _define_process_action(module, kind, RESUMPTION)
-        if kind.name in known.up:
+        if kind.name in tla_names.up:
             _define_process_action(module, kind, RECOVERY)
 
 
@@ -66,7 +66,7 @@ def _count_fault(module: TlaModule, fault: Fault | None) -> tuple[list[Text], di
     if fault is None or counter is None:
         return [], {}
     assert fault.up_to is not None
-    limit = module.known.limit(fault, counter, fault.up_to)
+    limit = module.tla_names.limit(fault, counter, fault.up_to)
     return [binary(Text(counter), "<", limit)], {counter: f"{counter} + 1"}
 
 
@@ -87,7 +87,7 @@ def _define_process_action(module: TlaModule, kind: ProcessKind, step: ProcessSt
         # A fault that changes only its own counter is not a step.
         action.unless_idle = next(iter(counter_update), "")
     action.handled = step.starts
-    define_action(module, action, f"self \\in {module.known.kinds[kind.name]}")
+    define_action(module, action, f"self \\in {module.tla_names.kinds[kind.name]}")
 
 
 def _forget(kind: ProcessKind, what: StateLoss, effects: Effects) -> None:
@@ -104,7 +104,7 @@ def _forget(kind: ProcessKind, what: StateLoss, effects: Effects) -> None:
 def _set_flag(module: TlaModule, kind: ProcessKind, flag: Flag, value: Text, action: Action) -> None:
     match flag:
         case Flag.UP:
-            up = module.known.up[kind.name]
+            up = module.tla_names.up[kind.name]
             action.changes[up] = f"[{up} EXCEPT ![self] = {value.text}]"
         case Flag.PAUSED:
             clocks = module.instance.protocol.clocks

@@ -21,7 +21,7 @@ class BudgetExceededError(Exception):
 class Budget:
     """The remaining budget of an analysis, and its deadline as a `time.monotonic()` value."""
 
-    left: int
+    steps_left: int
     until: float = math.inf
 
     def spend(self, amount: int = 1) -> None:
@@ -29,6 +29,6 @@ class Budget:
 
         Raises BudgetExceededError if the budget is exhausted or the deadline has passed.
         """
-        self.left -= amount
-        if self.left < 0 or time.monotonic() > self.until:
+        self.steps_left -= amount
+        if self.steps_left < 0 or time.monotonic() > self.until:
             raise BudgetExceededError("the analysis takes too long")

@@ -133,9 +133,9 @@ def _analyze_kind(model: Model, kind: str, above: frozenset[Place], effort: Budg
     ordered = tuple(domains)
     receiver = _ReceiverAnalysis(model, kind, domains, above, unicast, effort, covers)
     first, *others = model.names[model.kind_index[kind]]
-    effort_before = effort.left
+    effort_before = effort.steps_left
     of_first = receiver.find_dead_packets(first)
-    effort_of_first = effort_before - effort.left
+    effort_of_first = effort_before - effort.steps_left
     dead = {(first.number, local): packets for local, packets in of_first.items()}
     for name in others:
         if begin_alike(model, kind):
@@ -168,9 +168,9 @@ def _check_universe_size(model: Model, kind: str, above: frozenset[Place], unica
     for message in model.protocol.messages:
         if message.receiver == kind:
             combinations = prod(
-                _count_values(model, of, model.caps.arguments.get((message.name, position), 0))
+                _count_values(model, type_, model.caps.arguments.get((message.name, position), 0))
                 + ((message.name, position) in above)
-                for position, (_, of) in enumerate(message.parameters)
+                for position, (_, type_) in enumerate(message.parameters)
             )
             total += combinations * (
                 model.size(message.sender) - (message.sender == kind and message.name not in unicast)
@@ -185,33 +185,33 @@ def _domain(model: Model, kind: str, variable: ir.Variable, above: frozenset[Pla
     return (*_values(model, variable.type, cap), *((UnknownAbove(cap),) if (kind, variable.name) in above else ()))
 
 
-def _count_values(model: Model, of: Type, cap: int) -> int:
+def _count_values(model: Model, type_: Type, cap: int) -> int:
     """Return the length of `_values(model, of, cap)` without building the list."""
-    match of:
+    match type_:
         case NatType() | NumberType():
             return cap + 1
         case OptionType(inner):
             return 1 + _count_values(model, inner, cap)
         case BoolType() | EnumType() | IntType() | ProcessType() | SetType() | MapType():
-            return count_of(of, model.size)
+            return count_of(type_, model.size)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def _values(model: Model, of: Type, cap: int) -> list[Value]:
-    match of:
+def _values(model: Model, type_: Type, cap: int) -> list[Value]:
+    match type_:
         case NatType() | NumberType():
             return list(range(cap + 1))
         case OptionType(inner):
             return [None, *_values(model, inner, cap)]
         case SetType():
-            everyone = range(model.size(of.of.kind))
+            everyone = range(model.size(type_.of.kind))
             chosen = product((False, True), repeat=len(everyone))
             return [frozenset(e for e, is_in in zip(everyone, bits, strict=True) if is_in) for bits in chosen]
         case BoolType() | EnumType() | IntType() | ProcessType() | MapType():
-            return enumerate_values(model, of)
+            return enumerate_values(model, type_)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 # One receiver --------------------------------------------------------------------------------------------------------
@@ -313,10 +313,12 @@ class _ReceiverAnalysis:
             if message.receiver != me.kind:
                 continue
             domains = []
-            for position, (_, of) in enumerate(message.parameters):
+            for position, (_, type_) in enumerate(message.parameters):
                 place = message.name, position
                 cap = self.model.caps.arguments.get(place, 0)
-                domains.append([*_values(self.model, of, cap), *([UnknownAbove(cap)] if place in self.above else [])])
+                domains.append(
+                    [*_values(self.model, type_, cap), *([UnknownAbove(cap)] if place in self.above else [])]
+                )
             senders = self.model.names[self.model.kind_index[message.sender]]
             if message.name not in self.singly:
                 senders = tuple(sender for sender in senders if sender != me)
@@ -364,13 +366,13 @@ class _ReceiverAnalysis:
     def _memoize_handlers(self, candidates: list[tuple[ir.Handler, tuple[Parameter, ...]]]) -> Handling:
         start = len(self.unchanged)
         bound = [
-            (handler, {item.identity: Placeholder(position) for position, item in enumerate(parameters, start)})
+            (handler, {local.identity: Placeholder(position) for position, local in enumerate(parameters, start)})
             for handler, parameters in candidates
         ]
         return MemoizedFunction(partial(self._handle, bound))
 
     def _handle(self, candidates: list[tuple[ir.Handler, dict[int, Placeholder]]], look: Look) -> _Effect:
-        effort = Budget(self.effort.left, self.effort.until)
+        effort = Budget(self.effort.steps_left, self.effort.until)
         reacts = False
         changes = set()
         for handler, arguments in candidates:
@@ -385,7 +387,7 @@ class _ReceiverAnalysis:
                     changes.add(change)
             if truth is True:
                 break
-        return _Effect(reacts, changes, self.effort.left - effort.left)
+        return _Effect(reacts, changes, self.effort.steps_left - effort.steps_left)
 
 
 def _find_unicast_messages(protocol: Protocol) -> frozenset[str]:

@@ -149,8 +149,8 @@ def _stays_dead(
     try:
         ends = list(_run_handlers(query, before))
         for disk in list_restart_kinds(model):
-            kept = value if control.survives(disk) else control.initial
-            restarted = _AbstractState(frozenset((kept,)), variable.survives(disk))
+            after_restart = value if control.survives(disk) else control.initial
+            restarted = _AbstractState(frozenset((after_restart,)), variable.survives(disk))
             ends += [restarted, *_run_start(query, restarted)]
     except _StaleReadError:
         return False

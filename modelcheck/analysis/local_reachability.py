@@ -193,8 +193,9 @@ class _ModularAnalysis:
         return AbstractState(values, process.armed)
 
     def _abstract_packet(self, packet: Packet) -> Packet:
-        types = [of for _, of in self.model.messages[packet.message].parameters]
+        types = [type_ for _, type_ in self.model.messages[packet.message].parameters]
         values = tuple(
-            abstract_numbers(of, value, self.exact_up_to) for of, value in zip(types, packet.arguments, strict=True)
+            abstract_numbers(type_, value, self.exact_up_to)
+            for type_, value in zip(types, packet.arguments, strict=True)
         )
         return packet._replace(arguments=values)

@@ -90,8 +90,8 @@ def compute_caps(protocol: Protocol, sizes: tuple[int, ...], bounds: tuple[ir.Bo
 def _all_arguments(ranges: _Ranges) -> Iterator[tuple[tuple[str, int], Interval]]:
     """Yield the interval of every numeric argument. It is (0, 0) for a message that is never sent."""
     for message in ranges.protocol.messages:
-        for position, (_, of) in enumerate(message.parameters):
-            if find_numeric_type(of) is not None:
+        for position, (_, type_) in enumerate(message.parameters):
+            if find_numeric_type(type_) is not None:
                 yield (message.name, position), ranges.arguments.get((message.name, position), (0, 0))
 
 
@@ -193,8 +193,8 @@ def _widen_statements(statements: tuple[ir.Statement, ...], kind: str, ranges: _
 
 
 def _widen_variable(place: tuple[str, str], interval: Interval, ranges: _Ranges) -> None:
-    of = find_numeric_type(_variable_type(ranges.protocol, place))
-    low, high = _clip_to_type(interval, of)
+    type_ = find_numeric_type(_variable_type(ranges.protocol, place))
+    low, high = _clip_to_type(interval, type_)
     if place in ranges.limits:
         # Jump straight to a declared bound, because counting up to it would take one round per value.
         high = ranges.limits[place] if high > ranges.variables[place][1] else ranges.variables[place][1]
@@ -218,12 +218,12 @@ class _IntervalScope:
 
     kind: str
     ranges: _Ranges
-    given: dict[int, Interval] = field(default_factory=dict)
+    arguments: dict[int, Interval] = field(default_factory=dict)
     """The intervals of the arguments of definitions. Like `let` bindings, they can exceed their types."""
 
     def local(self, local: ir.Local) -> Interval:
-        if local.identity in self.given:
-            return self.given[local.identity]
+        if local.identity in self.arguments:
+            return self.arguments[local.identity]
         if local.identity in self.ranges.computed:
             return self.ranges.computed[local.identity]
         return _apply_declared_range(self.ranges.locals.get(local.identity, ZERO_INTERVAL), local.type)
@@ -238,9 +238,9 @@ class _IntervalScope:
             for parameter, argument in zip(defined.parameters, definition.arguments, strict=True)
             if find_numeric_type(parameter.type) is not None
         }
-        return interval_of(defined.body, replace(self, given=self.given | given))
+        return interval_of(defined.body, replace(self, arguments=self.arguments | given))
 
-    def max_size(self, of: ir.Size) -> int:
+    def max_size(self, size: ir.Size) -> int:
         return max(self.ranges.sizes)
 
 
@@ -248,15 +248,15 @@ def _interval_in(expression: ir.Expression, kind: str, ranges: _Ranges) -> Inter
     return interval_of(expression, _IntervalScope(kind, ranges))
 
 
-def _apply_declared_range(interval: Interval, of: Type) -> Interval:
-    inner = find_numeric_type(of)
+def _apply_declared_range(interval: Interval, type_: Type) -> Interval:
+    inner = find_numeric_type(type_)
     return (inner.low, inner.high) if isinstance(inner, IntType) else interval
 
 
-def _clip_to_type(interval: Interval, of: Type | None) -> Interval:
-    """Return the interval that a place of type `of` can store. A value out of range fails the step instead."""
-    if isinstance(of, IntType):
-        return of.low, of.high
+def _clip_to_type(interval: Interval, type_: Type | None) -> Interval:
+    """Return the interval that a place of type `type_` can store. A value out of range fails the step instead."""
+    if isinstance(type_, IntType):
+        return type_.low, type_.high
     return max(interval[0], 0), max(interval[1], 0)
 
 

@@ -45,7 +45,7 @@ class KnownScope(NamedTuple):
 def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
     """Return the value of an expression in a handler, or `UNKNOWN`."""
 
-    def of(part: ir.Expression) -> Value:
+    def visit(part: ir.Expression) -> Value:
         return evaluate_partially(part, scope)
 
     match expression:
@@ -58,19 +58,19 @@ def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
         case ir.Read():
             return scope.values.get(expression.variable, UNKNOWN)
         case ir.Not():
-            operand = of(expression.operand)
+            operand = visit(expression.operand)
             return UNKNOWN if operand is UNKNOWN else not operand
         case ir.Logical():
             return _eval_connective(expression, scope)
         case ir.Compare():
-            left, right = of(expression.left), of(expression.right)
+            left, right = visit(expression.left), visit(expression.right)
             return UNKNOWN if UNKNOWN in (left, right) else _eval_compare(expression.comparison, left, right)
         case ir.Arithmetic():
-            left, right = of(expression.left), of(expression.right)
+            left, right = visit(expression.left), visit(expression.right)
             return UNKNOWN if UNKNOWN in (left, right) else _eval_arithmetic(expression.operator, left, right)
         case ir.OneOf():
-            value = of(expression.value)
-            alternatives = [of(alternative) for alternative in expression.alternatives]
+            value = visit(expression.value)
+            alternatives = [visit(alternative) for alternative in expression.alternatives]
             equal = [
                 UNKNOWN if UNKNOWN in (value, a) else _eval_compare(ir.Comparison.EQUAL, value, a) for a in alternatives
             ]
@@ -80,24 +80,24 @@ def evaluate_partially(expression: ir.Expression, scope: KnownScope) -> Value:
         case ir.Everyone():
             return frozenset(range(scope.model.size(expression.type.of.kind)))
         case ir.Size():
-            members = of(expression.set)
+            members = visit(expression.set)
             return UNKNOWN if members is UNKNOWN else len(members)
         case ir.Conditional():
-            condition = of(expression.condition)
+            condition = visit(expression.condition)
             if condition is UNKNOWN:
-                yes, no = of(expression.yes), of(expression.no)
+                yes, no = visit(expression.yes), visit(expression.no)
                 return yes if yes is not UNKNOWN and no is not UNKNOWN and yes == no else UNKNOWN
-            return of(expression.yes) if condition else of(expression.no)
+            return visit(expression.yes) if condition else visit(expression.no)
         case ir.Neighbour():
-            process = of(expression.process)
+            process = visit(expression.process)
             size = scope.model.size(expression.type.kind)
             return UNKNOWN if process is UNKNOWN else (process + expression.offset) % size
         case ir.Entry():
-            entries, key = of(expression.map), of(expression.key)
+            entries, key = visit(expression.map), visit(expression.key)
             return UNKNOWN if UNKNOWN in (entries, key) else entries[key]
         case ir.Apply():
             definition = scope.model.protocol.definition(expression.definition)
-            arguments = {p.identity: of(a) for p, a in zip(definition.parameters, expression.arguments, strict=True)}
+            arguments = {p.identity: visit(a) for p, a in zip(definition.parameters, expression.arguments, strict=True)}
             return evaluate_partially(definition.body, scope._replace(locals=arguments))
         case ir.Member() | ir.Subset() | ir.SetOf() | ir.Comprehension() | ir.SetOperation() | ir.Quantification():
             return UNKNOWN  # A handler's control flow rarely depends on sets alone.

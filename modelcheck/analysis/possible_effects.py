@@ -122,23 +122,23 @@ def _run_for(
 
 def _run_assign(model: Model, statement: ir.Assign, run: AbstractPath) -> list[AbstractPath]:
     index = model.variable_index[run.me.kind, statement.variable]
-    of = model.kinds[run.me.kind].variables[index].type
+    type_ = model.kinds[run.me.kind].variables[index].type
     value = evaluate_if_known(model, statement.value, run)
-    is_entry = isinstance(of, MapType) and not (statement.key is None and isinstance(statement.value.type, MapType))
-    stored = of.value if isinstance(of, MapType) and is_entry else of
+    is_entry = isinstance(type_, MapType) and not (statement.key is None and isinstance(statement.value.type, MapType))
+    stored = type_.value if isinstance(type_, MapType) and is_entry else type_
     if value is not UNKNOWN and not in_range(value, stored):
         return []
-    if isinstance(of, MapType) and is_entry:
-        value = _update_map(model, of, statement, value, run)
-    return [replace(run, values=with_entry(run.values, index, abstract_numbers(of, value, run.exact_up_to)))]
+    if isinstance(type_, MapType) and is_entry:
+        value = _update_map(model, type_, statement, value, run)
+    return [replace(run, values=with_entry(run.values, index, abstract_numbers(type_, value, run.exact_up_to)))]
 
 
-def _update_map(model: Model, of: MapType, statement: ir.Assign, value: Value, run: AbstractPath) -> Value:
+def _update_map(model: Model, type_: MapType, statement: ir.Assign, value: Value, run: AbstractPath) -> Value:
     """Return the map with one entry set to `value`, or all entries if the assignment has no key."""
     if value is UNKNOWN:
         return UNKNOWN
     if statement.key is None:
-        return (value,) * model.size(of.key.kind)
+        return (value,) * model.size(type_.key.kind)
     key = evaluate_if_known(model, statement.key, run)
     current = run.values[model.variable_index[run.me.kind, statement.variable]]
     return UNKNOWN if key is UNKNOWN or current is UNKNOWN else with_entry(current, key, value)
@@ -156,10 +156,10 @@ def _possible_receivers(model: Model, message: str, receiver: ir.Expression | No
 def _send_to_all(
     model: Model, message: str, arguments: tuple[ir.Expression, ...], receivers: list[Name], run: AbstractPath
 ) -> AbstractPath:
-    types = [of for _, of in model.messages[message].parameters]
+    types = [type_ for _, type_ in model.messages[message].parameters]
     values = tuple(
-        abstract_numbers(of, evaluate_if_known(model, argument, run), run.exact_up_to)
-        for of, argument in zip(types, arguments, strict=True)
+        abstract_numbers(type_, evaluate_if_known(model, argument, run), run.exact_up_to)
+        for type_, argument in zip(types, arguments, strict=True)
     )
     return replace(run, sent=(*run.sent, *(Packet(message, run.me, receiver, values) for receiver in receivers)))
 
@@ -197,9 +197,9 @@ def evaluate_if_known(model: Model, expression: ir.Expression, run: AbstractPath
     return evaluate_partially(expression, KnownScope(model, run.me, known, run.locals))
 
 
-def abstract_numbers(of: Type, value: Value, exact_up_to: int) -> Value:
+def abstract_numbers(type_: Type, value: Value, exact_up_to: int) -> Value:
     """Replace the unbounded numbers in a value with `UNKNOWN`, except for those from 0 to `exact_up_to`."""
-    match of:
+    match type_:
         case NatType() | NumberType():
             return value if value is not UNKNOWN and 0 <= value <= exact_up_to else UNKNOWN
         case OptionType(inner):
@@ -210,7 +210,7 @@ def abstract_numbers(of: Type, value: Value, exact_up_to: int) -> Value:
         case BoolType() | EnumType() | IntType() | ProcessType() | SetType() | MapType():
             return value
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def with_entry(values: tuple[Value, ...], index: int, value: Value) -> tuple[Value, ...]:

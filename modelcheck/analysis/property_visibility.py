@@ -44,18 +44,18 @@ class ReadSet:
         return self.about is not None and not self.others and not self.named
 
 
-def compute_read_set(protocol: Protocol, item: CheckedProperty) -> ReadSet:
-    if item.declared is not None:
-        expression = item.declared.expression
+def compute_read_set(protocol: Protocol, checked: CheckedProperty) -> ReadSet:
+    if checked.declared is not None:
+        expression = checked.declared.expression
         named = frozenset(
-            islice(_iter_witness_variables(expression, is_wanted=not item.is_violation), MAX_NAMED_PROCESSES)
+            islice(_iter_witness_variables(expression, is_wanted=not checked.is_violation), MAX_NAMED_PROCESSES)
         )
-        return _compute_sight(protocol, item.declared.about, (expression,), named)
+        return _compute_sight(protocol, checked.declared.about, (expression,), named)
     leader = protocol.leader
-    if leader is None or item.name not in (TOKEN_NEVER_GOES_BACKWARDS, LEADER_HOLDS_QUORUM):
+    if leader is None or checked.name not in (TOKEN_NEVER_GOES_BACKWARDS, LEADER_HOLDS_QUORUM):
         return ReadSet(None, frozenset(), frozenset())
     parts: tuple[object, ...] = (leader.condition, leader.token)
-    if item.name == LEADER_HOLDS_QUORUM and leader.elected_by is not None:
+    if checked.name == LEADER_HOLDS_QUORUM and leader.elected_by is not None:
         parts = (leader.condition, is_own_quorum(protocol, leader.elected_by) or leader.elected_by)
     sight = _compute_sight(protocol, leader.kind, parts, frozenset())
     return replace(sight, own=sight.own | {(leader.kind, "up")})

@@ -53,7 +53,7 @@ class Reductions:
             SYMMETRY: self.symmetry,
             DEAD_VARIABLES: bool(self.variables),
             ALWAYS_ARMED: bool(self.armed),
-            DEAD_MESSAGES: any(of.dead for of in self.messages),
+            DEAD_MESSAGES: any(dead.dead for dead in self.messages),
             REBASED: bool(self.epochs),
             PARTIAL_ORDER: self.partial_order,
         }
@@ -95,9 +95,9 @@ def compute_reductions(
             if epochs
             else find_dead_messages(model, until=until, covers=covers)
         )
-    left_out += [f"{DEAD_MESSAGES} off for {of.kind}: {of.left_out}" for of in messages if of.left_out]
+    left_out += [f"{DEAD_MESSAGES} off for {dead.kind}: {dead.left_out}" for dead in messages if dead.left_out]
     symmetry = any(not kind.ordered and size > 1 for kind, size in zip(model.protocol.kinds, model.sizes, strict=True))
-    settled = tuple(rekey_dead_messages(model, of, variables) for of in messages if not of.left_out)
+    settled = tuple(rekey_dead_messages(model, dead, variables) for dead in messages if not dead.left_out)
     return Reductions(symmetry and SYMMETRY in wanted, variables, armed, settled, epochs, tuple(left_out))
 
 

@@ -108,10 +108,10 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
             if not isinstance(variable.type, NatType) or is_reset or variable.given is not None:
                 flows.fix(place)
     for message in protocol.messages:
-        for position, (_, of) in enumerate(message.parameters):
-            if is_number(_element_type(of)):
+        for position, (_, type_) in enumerate(message.parameters):
+            if is_number(_element_type(type_)):
                 flows.root(("argument", message.name, position))
-                if not isinstance(of, NatType):
+                if not isinstance(type_, NatType):
                     flows.fix(("argument", message.name, position))
     for definition in protocol.definitions:
         result = _read(definition.body, definition.kind or "", flows)
@@ -140,10 +140,10 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
     return flows
 
 
-def _element_type(of: Type) -> Type:
-    while (inner := getattr(of, "value", None) or getattr(of, "of", None)) is not None:
-        of = inner
-    return of
+def _element_type(type_: Type) -> Type:
+    while (inner := getattr(type_, "value", None) or getattr(type_, "of", None)) is not None:
+        type_ = inner
+    return type_
 
 
 def _visit_statements(body: tuple[ir.Statement, ...], kind: str, flows: _FlowGraph) -> None:
@@ -209,9 +209,9 @@ def _read(expression: ir.Expression, kind: str, flows: _FlowGraph) -> Place | No
             _read(process, kind, flows)
             owner = str(getattr(process.type, "kind", kind))
             return ("variable", owner, variable) if is_number(_element_type(expression.type)) else None
-        case ir.Entry(of, key):
+        case ir.Entry(type_, key):
             _read(key, kind, flows)
-            return _read(of, kind, flows)
+            return _read(type_, kind, flows)
         case ir.Next(operand):
             return _read(operand, kind, flows)
         case ir.Compare(_, left, right):
@@ -349,8 +349,8 @@ def lower_epochs(model: Model, state: State, epochs: Sequence[Epoch], by: Sequen
         for place in amounts
         for process in processes[model.kind_index[place[0]]]
     )
-    kept = frozenset(packet for packet in packets if within(packet, 0))
-    return state._replace(processes=processes, packets=kept, links=frozenset(links)) if fits else None
+    in_range = frozenset(packet for packet in packets if within(packet, 0))
+    return state._replace(processes=processes, packets=in_range, links=frozenset(links)) if fits else None
 
 
 # Dead messages under shifting ----------------------------------------------------------------------------------------
@@ -382,7 +382,8 @@ def find_shifted_dead_messages(
         raised_model, frozenset((*shifted_variables, *shifted_arguments)), until, covers=covers
     )
     return tuple(
-        of if of.left_out else _lower_dead_messages(model, of, shifted_variables, shifted_arguments) for of in results
+        dead if dead.left_out else _lower_dead_messages(model, dead, shifted_variables, shifted_arguments)
+        for dead in results
     )
 
 

@@ -52,4 +52,6 @@ class ProvedTolerance:
         if not winners or not self.reference.never_elects(sizes, Scenario(scenario.down, minorities)):
             return None
         answer = Answer.SURVIVES if CAN_ELECT in goals else Answer.KEEPS
-        return ScenarioResult(scenario, answer, tuple(winners), 0, 0.0, REASONS[answer], is_proved=True)
+        return ScenarioResult(
+            scenario, answer, tuple(winners), states=0, seconds=0.0, reason=REASONS[answer], is_proved=True
+        )

@@ -134,7 +134,7 @@ class ReferenceEngine:
         ]
         states = self._explore(model, expired)
         winning = set(range(len(searches)))
-        kept = stuck = 0
+        keeping_count = stuck = 0
         for number, state in enumerate(states, 1):
             views = [impose_scenario(model, state, search.side) for search in searches]
             outcomes = [search.find_election(view) for search, view in zip(searches, views, strict=True)]
@@ -146,7 +146,7 @@ class ReferenceEngine:
             if ElectionOutcome.YES in outcomes:
                 continue
             if any(in_office):
-                kept += 1
+                keeping_count += 1
             elif ElectionOutcome.BOUND in outcomes:
                 stuck += 1
             else:
@@ -158,8 +158,8 @@ class ReferenceEngine:
         if stuck:
             reason = f"from {stuck} {of_all} no election was found within {self.describe_bounds(sizes)}"
             return _ScenarioResult(Answer.UNKNOWN, (), len(states), reason)
-        if kept:
-            reason = f"from {kept} {of_all} no new election was found, but those states already have a leader"
+        if keeping_count:
+            reason = f"from {keeping_count} {of_all} no new election was found, but those states already have a leader"
             return _ScenarioResult(Answer.KEEPS, winners, len(states), reason)
         return _ScenarioResult(Answer.SURVIVES, winners, len(states), f"a leader can be elected from each {of_all}")
 
@@ -236,9 +236,9 @@ def impose_scenario(model: Model, state: State, side: frozenset[Name]) -> Restri
             processes,
             frozenset(packet for packet in state.packets if _arrives(packet, side)),
             frozenset(link for link in state.links if _arrives(link, side)),
-            (),
-            (),
-            frozenset(),
+            sides=(),
+            spent=(),
+            led=frozenset(),
         ),
         max((token for _, token in state.led), default=-1),
     )
@@ -297,10 +297,10 @@ class ElectionSearch:
         self._known |= dict.fromkeys(seen, outcome)
         return outcome
 
-    def is_in_office(self, one: RestrictedState) -> bool:
+    def is_in_office(self, restricted_state: RestrictedState) -> bool:
         """Return whether a process of the side leads with the greatest token so far."""
-        tokens = [get_leader_token(self.model, one.state, name) for name in self.side]
-        return any(token == one.floor for token in tokens if token is not None)
+        tokens = [get_leader_token(self.model, restricted_state.state, name) for name in self.side]
+        return any(token == restricted_state.floor for token in tokens if token is not None)
 
     def _following(self, before: RestrictedState) -> Iterator[RestrictedState | ElectionOutcome]:
         """Yield the successors of a state, with YES in place of an election and BOUND for a step that a bound

@@ -26,10 +26,12 @@ _WITNESS, _VIOLATED_STATE, _VIOLATED_STEP = range(3)
 """As in `enum property_kind`."""
 
 
-def emit_commit_functions(e: EmitContext) -> Iterator[str]:
+def emit_commit_functions(context: EmitContext) -> Iterator[str]:
     """Yield the C functions that end every step: update the history, check step properties, canonicalize and pack."""
     step_checks = [
-        _emit_property_check(e, item) for item in e.compiled_properties if item.in_step and item.declared is not None
+        _emit_property_check(context, checked)
+        for checked in context.compiled_properties
+        if checked.in_step and checked.declared is not None
     ]
     yield (
         "/* Record a transition between two states, given as rows. If `seen`, it may be visible to properties. */\n"
@@ -38,10 +40,10 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
         "    rebase(rows);\n    canonical(rows);\n    pack(rows, state);\n"
         "    (void)from;\n    emit(w, state, step, seen);\n}"
     )
-    for index, kind in enumerate(e.model.protocol.kinds):
-        words = emit_number(e.layout.rows[index].words)
-        capacity = emit_capacity(e.layout.rows[index].words)
-        own_row = e.row(index, "me", "{}")
+    for index, kind in enumerate(context.model.protocol.kinds):
+        words = emit_number(context.layout.rows[index].words)
+        capacity = emit_capacity(context.layout.rows[index].words)
+        own_row = context.row(index, "me", "{}")
         yield (
             f"/* The part of `commit_{kind.name}` for a step that changes the state. */\n"
             f"static __attribute__((noinline)) void change_{kind.name}(struct worker *w, const uint64_t *from, "
@@ -49,14 +51,14 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
             f"    uint64_t rows[ROW_CAPACITY];\n"
             f"    memcpy(rows, base, ROW_BYTES);\n"
             f"    copy_words({own_row.format('rows')}, y, {words});\n"
-            + _emit_record_leader(e, index, kind)
+            + _emit_record_leader(context, index, kind)
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
             f"    settle_{kind.name}({own_row.format('rows')});\n"
             "    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n"
             + (
                 "    (void)step;\n    step_ahead(w, rows);\n}"
-                if e.reductions.partial_order
-                else _emit_finish_call(e, index)
+                if context.reductions.partial_order
+                else _emit_finish_call(context, index)
             )
         )
         yield (
@@ -71,9 +73,9 @@ def emit_commit_functions(e: EmitContext) -> Iterator[str]:
         )
 
 
-def _emit_finish_call(e: EmitContext, index: int) -> str:
-    forget = _emit_forget_call(e, index)
-    return f"    const int seen = {_emit_seen(e, index)};\n{forget}    finish(w, from, rows, step, seen);\n}}"
+def _emit_finish_call(context: EmitContext, index: int) -> str:
+    forget = _emit_forget_call(context, index)
+    return f"    const int seen = {_emit_seen(context, index)};\n{forget}    finish(w, from, rows, step, seen);\n}}"
 
 
 def _emit_differs(row: str, masks: Mapping[int, int]) -> str:
@@ -83,68 +85,70 @@ def _emit_differs(row: str, masks: Mapping[int, int]) -> str:
     return f"({{ uint64_t changed = 0; {loop} changed != 0; }})"
 
 
-def read_masks(e: EmitContext, kind: str, name: str) -> dict[int, int]:
+def read_masks(context: EmitContext, kind: str, name: str) -> dict[int, int]:
     """Return the masks, by word, of the row bits that hold a variable, a timer's armed flag, or the `up` flag."""
-    blocks = e.layout.rows[e.model.kind_index[kind]].blocks
+    blocks = context.layout.rows[context.model.kind_index[kind]].blocks
     # A timer that is armed whenever its process is up has no bit of its own, and follows the `up` bit.
     block = next((blocks[b] for b in (f"var_{name}", f"armed_{name}", "up") if b in blocks), None)
     return block_masks(block) if block is not None else {}
 
 
-def find_observed_messages(e: EmitContext) -> set[str]:
+def find_observed_messages(context: EmitContext) -> set[str]:
     """Return the names of the in-flight messages that any property quantifies over."""
-    quantifiers = (part for item in e.properties for part in find_nodes(item.declared, MessageQuantification))
+    quantifiers = (
+        part for checked in context.properties for part in find_nodes(checked.declared, MessageQuantification)
+    )
     return {name for part in quantifiers for name in (part.message, *(part.later or ())[:1])}
 
 
-def _emit_seen(e: EmitContext, index: int) -> str:
+def _emit_seen(context: EmitContext, index: int) -> str:
     """Return a C condition that tests whether a step of process `me` may be visible to state properties."""
-    differs = _emit_differs(e.row(index, "me", "{}"), _visible_masks(e, index))
+    differs = _emit_differs(context.row(index, "me", "{}"), _visible_masks(context, index))
     # Delivering a message over a link also changes the sender's row.
-    sees_delivery = bool(find_observed_messages(e)) and not e.model.network.is_growing_set
+    sees_delivery = bool(find_observed_messages(context)) and not context.model.network.is_growing_set
     return f"({emit_number(sees_delivery)} && base != from) || {differs}"
 
 
-def _visible_masks(e: EmitContext, index: int) -> dict[int, int]:
+def _visible_masks(context: EmitContext, index: int) -> dict[int, int]:
     """Return the masks, by word, of the row bits that any state property reads.
 
     A step that leaves these bits unchanged needs no check, because any violation would already have been found in the
     previous state, at a smaller depth.
     """
-    protocol = e.model.protocol
+    protocol = context.model.protocol
     kind = protocol.kinds[index].name
-    roots: list[object] = [item.declared for item in e.properties if not item.in_step]
+    roots: list[object] = [checked.declared for checked in context.properties if not checked.in_step]
     if None in roots:
         roots += [protocol.leader, *(d for d in protocol.definitions if d.name.partition(":")[0] == "quorum")]
-    parts = [read_masks(e, *read) for read in find_reads(protocol, tuple(roots)) if read[0] == kind]
+    parts = [read_masks(context, *read) for read in find_reads(protocol, tuple(roots)) if read[0] == kind]
     always = {"led", "up"}
-    for message in (protocol.message(name) for name in find_observed_messages(e)):
+    for message in (protocol.message(name) for name in find_observed_messages(context)):
         if message.sender == kind:
             always |= {f"sent_{message.name}", f"link_{message.receiver}"}
-    parts += [block_masks(block) for name, block in e.layout.rows[index].blocks.items() if name in always]
+    parts += [block_masks(block) for name, block in context.layout.rows[index].blocks.items() if name in always]
     return dict(sorted(merge_masks(parts).items()))
 
 
-def _emit_forget_call(e: EmitContext, index: int) -> str:
+def _emit_forget_call(context: EmitContext, index: int) -> str:
     """Return C code that drops dead messages if the step may have changed which ones are dead.
 
     That happens only if the acting process sent a message, or changed a variable that the analysis depends on.
     """
-    row = e.row(index, "me", "{}")
-    masks = dict(enumerate(compute_dead_message_masks(e.layout, e.reductions, index)))
+    row = context.row(index, "me", "{}")
+    masks = dict(enumerate(compute_dead_message_masks(context.layout, context.reductions, index)))
     return f"    if ({_emit_differs(row, masks)})\n        forget(rows);\n"
 
 
-def _emit_record_leader(e: EmitContext, index: int, kind: ProcessKind) -> str:
-    leader = e.protocol.leader
+def _emit_record_leader(emission: EmitContext, index: int, kind: ProcessKind) -> str:
+    leader = emission.protocol.leader
     if leader is None or leader.kind != kind.name:
         return ""
-    context = replace(e.context("rows"), kind=kind.name)
-    led = e.layout.rows[index].get_block("led")
-    row = e.row(index, "me", "rows")
+    context = replace(emission.context("rows"), kind=kind.name)
+    led = emission.layout.rows[index].get_block("led")
+    row = emission.row(index, "me", "rows")
     up = f"{kind.name}___up({row})"
     # An election counts as new relative to the history before stabilization, so the history is frozen afterwards.
-    faulty = "model_phase == FAULTY && " if e.goals is not None and e.goals.elects else ""
+    faulty = "model_phase == FAULTY && " if emission.goals is not None and emission.goals.elects else ""
     return emit_optional(
         led.count > 0,
         lambda: (
@@ -156,59 +160,59 @@ def _emit_record_leader(e: EmitContext, index: int, kind: ProcessKind) -> str:
     )
 
 
-def _emit_property_check(e: EmitContext, item: CheckedProperty) -> str:
+def _emit_property_check(context: EmitContext, checked: CheckedProperty) -> str:
     """Return C code that checks a property if it is selected."""
-    return emit_optional(item in e.properties, partial(_emit_property_test, e, item))
+    return emit_optional(checked in context.properties, partial(_emit_property_test, context, checked))
 
 
-def _emit_property_test(e: EmitContext, item: CheckedProperty) -> str:
-    number = emit_number(e.properties.index(item) if item in e.properties else 0)
-    report = f"found_in_step(w, {number})" if item.in_step else f"found_in_state(w, {number}, state)"
-    test = f"    if ({is_found(e, item)}) {report};"
-    if (about := compute_read_set(e.protocol, item).about) is not None:
-        test = e.emit_process_loop(e.model.kind_index[about], test)
-    if item.in_step:
-        test = f"    if ({_emit_read_set_changes(e, item)}) {{\n{test}\n    }}"
+def _emit_property_test(context: EmitContext, checked: CheckedProperty) -> str:
+    number = emit_number(context.properties.index(checked) if checked in context.properties else 0)
+    report = f"found_in_step(w, {number})" if checked.in_step else f"found_in_state(w, {number}, state)"
+    test = f"    if ({is_found(context, checked)}) {report};"
+    if (about := compute_read_set(context.protocol, checked).about) is not None:
+        test = context.emit_process_loop(context.model.kind_index[about], test)
+    if checked.in_step:
+        test = f"    if ({_emit_read_set_changes(context, checked)}) {{\n{test}\n    }}"
     return test
 
 
-def _emit_read_set_changes(e: EmitContext, item: CheckedProperty) -> str:
+def _emit_read_set_changes(context: EmitContext, checked: CheckedProperty) -> str:
     """Return a C condition that tests whether a step changes anything that a step property reads."""
-    assert item.declared is not None
+    assert checked.declared is not None
     parts = []
-    for kind, name in sorted(reads_of_step(e.protocol, item.declared)):
-        index = e.model.kind_index[kind]
-        for process in range(e.model.sizes[index]):
-            offset = e.layout.offsets[index] + process * e.layout.rows[index].words
-            parts.append({offset + word: bits for word, bits in read_masks(e, kind, name).items()})
+    for kind, name in sorted(reads_of_step(context.protocol, checked.declared)):
+        index = context.model.kind_index[kind]
+        for process in range(context.model.sizes[index]):
+            offset = context.layout.offsets[index] + process * context.layout.rows[index].words
+            parts.append({offset + word: bits for word, bits in read_masks(context, kind, name).items()})
     return _emit_differs("{}", merge_masks(parts))
 
 
-def is_found(e: EmitContext, item: CheckedProperty) -> str:
+def is_found(emission: EmitContext, checked: CheckedProperty) -> str:
     """Return a C condition that tests whether a property is violated or witnessed.
 
     A state property is evaluated in `rows`, and a step property on the step from `from` to `rows`. A per-process
     property is evaluated for process `me`.
     """
-    if item.declared is None:
-        return _emit_standard_property(e, item)
-    context = e.context("from", "rows") if item.in_step else e.context("rows")
-    test = emit_expression(item.declared.expression, replace(context, kind=item.declared.about))
-    return f"!{test}" if item.is_violation else f"!!{test}"
+    if checked.declared is None:
+        return _emit_standard_property(emission, checked)
+    context = emission.context("from", "rows") if checked.in_step else emission.context("rows")
+    test = emit_expression(checked.declared.expression, replace(context, kind=checked.declared.about))
+    return f"!{test}" if checked.is_violation else f"!!{test}"
 
 
-def check(e: EmitContext) -> str:
+def check(context: EmitContext) -> str:
     """Return the C functions `model_check` and `model_canonical`.
 
     With partial-order reduction `model_check` is empty, because properties are checked when a state is expanded.
     """
     lines = [
-        _emit_property_check(e, item)
-        for item in e.compiled_properties
-        if not item.in_step and not e.reductions.partial_order
+        _emit_property_check(context, checked)
+        for checked in context.compiled_properties
+        if not checked.in_step and not context.reductions.partial_order
     ]
     violation_kinds = {True: _VIOLATED_STEP, False: _VIOLATED_STATE}
-    kinds = [violation_kinds[item.in_step] if item.is_violation else _WITNESS for item in e.properties]
+    kinds = [violation_kinds[checked.in_step] if checked.is_violation else _WITNESS for checked in context.properties]
     return (
         f"#define model_property_kinds {emit_table(kinds, 8)}\n"
         "static void model_check(struct worker *w, const uint64_t *state)\n{\n"
@@ -227,40 +231,40 @@ def emit_has_led_above(history: Block, row: str, token: str) -> str:
     return f"({{ int is_above = 0; {loop} is_above; }})"
 
 
-def _emit_standard_property(e: EmitContext, item: CheckedProperty) -> str:
-    leader = e.protocol.leader
+def _emit_standard_property(emission: EmitContext, checked: CheckedProperty) -> str:
+    leader = emission.protocol.leader
     assert leader is not None
-    index = e.model.kind_index[leader.kind]
-    block = e.layout.rows[index].get_block("led")
-    row = e.row(index, "me", "rows")
-    if item.name == ONE_LEADER_PER_TOKEN:
+    index = emission.model.kind_index[leader.kind]
+    block = emission.layout.rows[index].get_block("led")
+    row = emission.row(index, "me", "rows")
+    if checked.name == ONE_LEADER_PER_TOKEN:
 
         def emit_word(word: str, mask: str) -> str:
             body = f"    twice |= seen & {row}[{word}] & {mask}; seen |= {row}[{word}];"
-            return f"uint64_t seen = 0;\n{e.emit_process_loop(index, body)}"
+            return f"uint64_t seen = 0;\n{emission.emit_process_loop(index, body)}"
 
         return f"({{ uint64_t twice = 0; {emit_mask_loop(block_masks(block), emit_word)} twice != 0; }})"
-    context = replace(e.context("rows"), kind=leader.kind)
+    context = replace(emission.context("rows"), kind=leader.kind)
     leads = f"{leader.kind}___up({row}) && {emit_expression(leader.condition, context)}"
-    if item.name == TOKEN_NEVER_GOES_BACKWARDS:
+    if checked.name == TOKEN_NEVER_GOES_BACKWARDS:
         token = emit_expression(leader.token, context)
         later = emit_has_led_above(block, row, "token")
         return f"({leads} && ({{ const int64_t token = {token}; {later}; }}))"
     assert leader.elected_by is not None
-    own = is_own_quorum(e.model.protocol, leader.elected_by)
+    own = is_own_quorum(emission.model.protocol, leader.elected_by)
     if own is None:
         has_quorum = _emit_is_quorum(
-            e.model, emit_expression(leader.elected_by, context), leader.elected_by.type, context
+            emission.model, emit_expression(leader.elected_by, context), leader.elected_by.type, context
         )
     else:
         has_quorum = emit_expression(own, context)
     return f"({leads} && !({has_quorum}))"
 
 
-def _emit_is_quorum(model: Model, members: str, of: Type, context: Context) -> str:
+def _emit_is_quorum(model: Model, members: str, type_: Type, context: Context) -> str:
     """Return a C condition that tests whether a set is a quorum by the spec's definition."""
-    assert isinstance(of, SetType)
-    names = (f"quorum:{of.of.kind}", "quorum")
+    assert isinstance(type_, SetType)
+    names = (f"quorum:{type_.of.kind}", "quorum")
     definition = next(d for name in names for d in model.protocol.definitions if d.name == name)
     (parameter,) = definition.parameters
     bound = f"uint64_t l{parameter.identity} = {members};"

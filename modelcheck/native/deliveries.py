@@ -19,34 +19,34 @@ from oneleader.spec.environment import MessageStep, steps_of_messages
 from oneleader.spec.protocol import Message, ProcessKind
 
 
-def _emit_arguments(e: EmitContext, message: Message, index: str) -> tuple[str, tuple[str, ...]]:
+def _emit_arguments(context: EmitContext, message: Message, index: str) -> tuple[str, tuple[str, ...]]:
     """Return C declarations that decode a message's arguments from its index, and the declared names."""
     names = tuple(f"x{position}" for position in range(len(message.parameters)))
-    return emit_decode_arguments(e.layout, message, index, names), names
+    return emit_decode_arguments(context.layout, message, index, names), names
 
 
 # Monotonic message set: one bit per message --------------------------------------------------------------------------
 
 
-def from_set(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
+def from_set(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     """Yield C code that delivers to process `me` each sent message that may have an effect.
 
     The surrounding code must have checked that `me` is able to act.
     """
-    for sending in e.layout.sendings:
+    for sending in context.layout.sendings:
         message = sending.message
-        function = e.function(kind.name, f"message_{message.name}")
+        function = context.function(kind.name, f"message_{message.name}")
         if message.receiver != kind.name or function is None:
             continue
-        sender = e.model.kind_index[message.sender]
-        block = e.layout.rows[sender].blocks[f"sent_{message.name}"]
-        enabled = build_message_filter(function.handlers, block, replace(e.context("from"), kind=kind.name))
+        sender = context.model.kind_index[message.sender]
+        block = context.layout.rows[sender].blocks[f"sent_{message.name}"]
+        enabled = build_message_filter(function.handlers, block, replace(context.context("from"), kind=kind.name))
         words = (block.count + block.per_word - 1) // block.per_word
-        yield emit_each(range(words), partial(_emit_word_deliveries, e, index, sending, enabled), 0)
+        yield emit_each(range(words), partial(_emit_word_deliveries, context, index, sending, enabled), 0)
 
 
 def _emit_word_deliveries(
-    e: EmitContext, index: int, sending: SentMessageType, enabled: MessageFilter | None, word: int
+    context: EmitContext, index: int, sending: SentMessageType, enabled: MessageFilter | None, word: int
 ) -> str:
     """Return C code that delivers the messages in one word of a block.
 
@@ -54,10 +54,10 @@ def _emit_word_deliveries(
     than a loop per sender.
     """
     message = sending.message
-    sender = e.model.kind_index[message.sender]
-    senders = e.model.sizes[sender]
-    block = e.layout.rows[sender].blocks[f"sent_{message.name}"]
-    receivers = 1 if sending.broadcast_only else e.model.size(message.receiver)
+    sender = context.model.kind_index[message.sender]
+    senders = context.model.sizes[sender]
+    block = context.layout.rows[sender].blocks[f"sent_{message.name}"]
+    receivers = 1 if sending.broadcast_only else context.model.size(message.receiver)
     first = word * block.per_word
     cells = min(block.per_word, block.count - first)
     cell_mask = emit_mask(cells)
@@ -69,8 +69,9 @@ def _emit_word_deliveries(
     if enabled and not enabled.by_sender:
         prelude += f"    const uint64_t may = {may} & {cell_mask};\n"
         cell_mask, may = "may", ""
-    bits = f"{e.row(sender, 'j', 'from')}[{emit_number(block.word + word)}] >> {emit_number(block.shift)} & {cell_mask}"
-    declarations, names = _emit_arguments(e, message, "index")
+    sender_row = context.row(sender, "j", "from")
+    bits = f"{sender_row}[{emit_number(block.word + word)}] >> {emit_number(block.shift)} & {cell_mask}"
+    declarations, names = _emit_arguments(context, message, "index")
     to_self = "if (j == me) continue;" if sending.broadcast_only and message.sender == message.receiver else ""
     group_size, stride = map(emit_number, (senders, cells) if cells * senders <= WORD_BITS else (1, WORD_BITS))
     return f"""
@@ -80,7 +81,7 @@ def _emit_word_deliveries(
         for (int64_t member = 0; member < {group_size}; member++) {{
             const int64_t j = group + member;
             {to_self}
-            if (!({emit_connectivity_test(e, sender, index)})) continue;
+            if (!({emit_connectivity_test(context, sender, index)})) continue;
             all |= ({bits}{may and " & " + may}) << member * {stride};
         }}
         for (uint64_t bits = all; bits; bits &= bits - 1) {{
@@ -89,7 +90,7 @@ def _emit_word_deliveries(
             const uint64_t index = (uint64_t)({emit_number(first)} + found - member * {stride}) / {receivers};
             (void)index;
             {declarations}
-            {e.copy_row(index)} {run(e, index, f"message_{message.name}", "from", ("j", *names))}
+            {context.copy_row(index)} {run(context, index, f"message_{message.name}", "from", ("j", *names))}
         }}
     }}"""
 
@@ -97,30 +98,31 @@ def _emit_word_deliveries(
 # Links: queues or sorted multisets of message codes ------------------------------------------------------------------
 
 
-def from_links(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
+def from_links(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     """Yield C code for the message steps on all links to the processes of one type."""
-    steps = steps_of_messages(e.model.network)
-    for sender, sending_kind in enumerate(e.model.protocol.kinds):
-        if not e.layout.code_ranges(sending_kind.name, kind.name):
+    steps = steps_of_messages(context.model.network)
+    for sender, sending_kind in enumerate(context.model.protocol.kinds):
+        if not context.layout.code_ranges(sending_kind.name, kind.name):
             continue
         link = f"{sending_kind.name}___{kind.name}"
-        row = e.row(sender, "j", "from")
-        is_duplicate = f"i > 0 && cell_{link}({row}, me, i - 1) == code" if e.model.network.reordering else "0"
-        first = "1" if e.model.network.reordering else "i == 0"
-        may_fail = f"model_phase == FAULTY{_emit_not_spared(e, sending_kind.name, kind.name)}"
-        lost = "\n".join(_emit_loss(e, may_fail) for step in steps if not step.arrives)
-        arriving = "\n".join(_emit_delivery(e, sender, index, step, may_fail) for step in steps if step.arrives)
-        can_receive = f"{is_able(e, kind, e.row(index, 'me', 'from'))} && {emit_connectivity_test(e, sender, index)}"
-        yield e.emit_process_loop(
+        row = context.row(sender, "j", "from")
+        is_duplicate = f"i > 0 && cell_{link}({row}, me, i - 1) == code" if context.model.network.reordering else "0"
+        first = "1" if context.model.network.reordering else "i == 0"
+        may_fail = f"model_phase == FAULTY{_emit_not_spared(context, sending_kind.name, kind.name)}"
+        lost = "\n".join(_emit_loss(context, may_fail) for step in steps if not step.arrives)
+        arriving = "\n".join(_emit_delivery(context, sender, index, step, may_fail) for step in steps if step.arrives)
+        is_connected = emit_connectivity_test(context, sender, index)
+        can_receive = f"{is_able(context, kind, context.row(index, 'me', 'from'))} && {is_connected}"
+        yield context.emit_process_loop(
             index,
             f"""
-    for (int64_t j = 0; j < {e.model.sizes[sender]}; j++)
-    for (int64_t i = 0; i < {emit_number(e.model.channel)}; i++) {{
+    for (int64_t j = 0; j < {context.model.sizes[sender]}; j++)
+    for (int64_t i = 0; i < {emit_number(context.model.channel)}; i++) {{
         const uint64_t code = cell_{link}({row}, me, i);
         if (!code) break;
         if ({is_duplicate}) continue; /* equal messages give the same step */
         memcpy(base, from, ROW_BYTES);
-        take_{link}({e.row(sender, "j", "base")}, me, i);
+        take_{link}({context.row(sender, "j", "base")}, me, i);
 {lost}
         if (!({first} && {can_receive})) continue;
 {arriving}
@@ -128,41 +130,41 @@ def from_links(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
         )
 
 
-def _emit_not_spared(e: EmitContext, sender: str, receiver: str) -> str:
+def _emit_not_spared(context: EmitContext, sender: str, receiver: str) -> str:
     """Return an extra C conjunct that excludes the fault-free links from `j` to `me`, or an empty string."""
     spared = [
         f"(j == {j.number} && me == {me.number})"
-        for j in e.model.spared
-        for me in e.model.spared
-        if j != me and (j.kind, me.kind) == (sender, receiver) and e.model.is_spared(j, me)
+        for j in context.model.spared
+        for me in context.model.spared
+        if j != me and (j.kind, me.kind) == (sender, receiver) and context.model.is_spared(j, me)
     ]
     return f" && !({' || '.join(spared)})" if spared else ""
 
 
-def _emit_loss(e: EmitContext, may_fail: str) -> str:
+def _emit_loss(context: EmitContext, may_fail: str) -> str:
     """Return C code for the loss of a message, which has already been removed from `base`."""
-    seen = emit_number(bool(find_observed_messages(e)))
+    seen = emit_number(bool(find_observed_messages(context)))
     return f"""
         if ({may_fail}) {{
             uint64_t rows[ROW_CAPACITY];
             memcpy(rows, base, ROW_BYTES);
-            {fault_label(e)}
+            {fault_label(context)}
             finish(w, from, rows, STEP, {seen});
         }}"""
 
 
-def _emit_delivery(e: EmitContext, sender: int, index: int, step: MessageStep, may_fail: str) -> str:
+def _emit_delivery(context: EmitContext, sender: int, index: int, step: MessageStep, may_fail: str) -> str:
     """Return C code that delivers message `code` to process `me`. Duplication is possible only while faults occur."""
     base = "from" if step.stays else "base"
-    kinds = e.model.protocol.kinds
+    kinds = context.model.protocol.kinds
     branches = []
-    for message, first, count in e.layout.code_ranges(kinds[sender].name, kinds[index].name):
-        declarations, names = _emit_arguments(e, message, "index")
+    for message, first, count in context.layout.code_ranges(kinds[sender].name, kinds[index].name):
+        declarations, names = _emit_arguments(context, message, "index")
         start, end = emit_bits(first), emit_bits(first + count)
         branches.append(f"""
         if (code >= {start} && code < {end}{f" && {may_fail}" if step.stays else ""}) {{
             const uint64_t index = code - {start}; (void)index;
             {declarations}
-            {e.copy_row(index, base)} {run(e, index, f"message_{message.name}", base, ("j", *names))}
+            {context.copy_row(index, base)} {run(context, index, f"message_{message.name}", base, ("j", *names))}
         }}""")
     return "".join(branches)

@@ -82,7 +82,7 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None, spec: Pr
             assemble_program(emission, start.state), layout, emission.properties, emission.bounds, reduced, start
         )
     emission = replace(emission, properties=(*emission.properties, partial_order.TOO_MUCH))
-    step_properties = tuple(replace(item, in_step=True) for item in emission.properties)
+    step_properties = tuple(replace(checked, in_step=True) for checked in emission.properties)
     program = assemble_program(emission, start.state, steps=partial_order.expand)
     return ModelSource(program, layout, step_properties, emission.bounds, reduced, start)
 
@@ -156,7 +156,7 @@ _INITIAL = (
 )
 
 
-def _emit_event_functions(e: EmitContext) -> Iterator[str]:
-    emitter = Emitter(e.layout, e.bounds, e.model.protocol.kinds[0], e.context("base"))
-    for function in e.functions():
+def _emit_event_functions(context: EmitContext) -> Iterator[str]:
+    emitter = Emitter(context.layout, context.bounds, context.model.protocol.kinds[0], context.context("base"))
+    for function in context.functions():
         yield emit_event_function(function, replace(emitter, kind=function.kind))

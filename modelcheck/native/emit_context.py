@@ -72,7 +72,7 @@ class EmitContext:
         if self.spec is None:
             return self.properties
         declared = list_checked_properties(replace(self.model, protocol=self.spec, only=None))
-        return (*declared, *(item for item in self.properties if item not in declared))
+        return (*declared, *(checked for checked in self.properties if checked not in declared))
 
     @property
     def labelled(self) -> bool:

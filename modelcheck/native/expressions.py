@@ -91,7 +91,11 @@ def emit_expression(part: ir.Expression, context: Context) -> str:
         case ir.Subset():
             return f"(({to_c(part.left)} & ~{to_c(part.right)}) == 0)"
         case ir.SetOf():
-            return "(" + (" | ".join(f"UINT64_C(1) << {to_c(e)}" for e in part.elements) or "UINT64_C(0)") + ")"
+            return (
+                "("
+                + (" | ".join(f"UINT64_C(1) << {to_c(expression)}" for expression in part.elements) or "UINT64_C(0)")
+                + ")"
+            )
         case ir.Everyone():
             return emit_all_processes(context.model, part.type.of.kind)
         case ir.Comprehension():

@@ -106,11 +106,11 @@ def _emit_process_hash(layout: Layout, index: int) -> str:
         match block.content:
             case PlainValue():
                 pass
-            case ProcessCode(of, first):
-                me = f"x == (uint64_t)me + {first} ? 1 : 2" if of == kind else "2"
+            case ProcessCode(type_, first):
+                me = f"x == (uint64_t)me + {first} ? 1 : 2" if type_ == kind else "2"
                 value = f"({{ const uint64_t x = {value}; {'x == 0 ? 0 : ' if first else ''}{me}; }})"
-            case Members(of):
-                me = " << 1 | (x >> me & 1)" if of == kind else ""
+            case Members(type_):
+                me = " << 1 | (x >> me & 1)" if type_ == kind else ""
                 value = f"({{ const uint64_t x = {value}; (uint64_t)__builtin_popcountll(x){me}; }})"
             case _:
                 assert_never(block.content)

@@ -9,39 +9,39 @@ from oneleader.spec.environment import ABLE, Flag, Flags
 from oneleader.spec.protocol import ProcessKind
 
 
-def emit_flag_test(e: EmitContext, kind: ProcessKind, flag: Flag, row: str) -> str:
+def emit_flag_test(context: EmitContext, kind: ProcessKind, flag: Flag, row: str) -> str:
     """Return a C condition that tests one flag of the process in `row`."""
     match flag:
         case Flag.UP:
             return f"{kind.name}___up({row})"
         case Flag.PAUSED:
-            clocks = e.model.protocol.clocks
+            clocks = context.model.protocol.clocks
             pause = clocks.pause(kind.name) if clocks is not None else None
             return "0" if pause is None else f"{kind.name}__{pause.variable}({row})"
         case _:
             assert_never(flag)
 
 
-def are(e: EmitContext, kind: ProcessKind, wanted: Flags, row: str) -> str:
+def are(context: EmitContext, kind: ProcessKind, wanted: Flags, row: str) -> str:
     """Return a C condition that tests whether the flags have the `wanted` values."""
-    return " && ".join(f"{'' if value else '!'}{emit_flag_test(e, kind, which, row)}" for which, value in wanted)
+    return " && ".join(f"{'' if value else '!'}{emit_flag_test(context, kind, which, row)}" for which, value in wanted)
 
 
-def is_able(e: EmitContext, kind: ProcessKind, row: str) -> str:
-    return are(e, kind, ABLE, row)
+def is_able(context: EmitContext, kind: ProcessKind, row: str) -> str:
+    return are(context, kind, ABLE, row)
 
 
-def emit_set_flags(e: EmitContext, kind: ProcessKind, wanted: Flags) -> str:
+def emit_set_flags(context: EmitContext, kind: ProcessKind, wanted: Flags) -> str:
     """Return C statements that set the flags of the process in row `y`."""
-    return " ".join(_emit_set_flag(e, kind, which, value) for which, value in wanted)
+    return " ".join(_emit_set_flag(context, kind, which, value) for which, value in wanted)
 
 
-def _emit_set_flag(e: EmitContext, kind: ProcessKind, flag: Flag, value: bool) -> str:
+def _emit_set_flag(context: EmitContext, kind: ProcessKind, flag: Flag, value: bool) -> str:
     match flag:
         case Flag.UP:
             return f"set_{kind.name}___up(y, {int(value)});"
         case Flag.PAUSED:
-            clocks = e.model.protocol.clocks
+            clocks = context.model.protocol.clocks
             pause = clocks.pause(kind.name) if clocks is not None else None
             assert pause is not None
             lasted = "" if pause.lasted is None else f" set_{kind.name}__{pause.lasted}(y, 0);"
@@ -50,14 +50,14 @@ def _emit_set_flag(e: EmitContext, kind: ProcessKind, flag: Flag, value: bool) -
             assert_never(flag)
 
 
-def emit_connectivity_test(e: EmitContext, sender: int, receiver: int) -> str:
+def emit_connectivity_test(context: EmitContext, sender: int, receiver: int) -> str:
     """Return a C condition that tests whether a message from process `j` can reach process `me`.
 
     Both must be on the same side of any partition. In the phase CUT_OFF, the sender must also be up.
     """
-    (of_sender, of_receiver), kinds = (sender, receiver), e.model.protocol.kinds
-    row, to = e.row(of_sender, "j", "from"), e.row(of_receiver, "me", "from")
+    (of_sender, of_receiver), kinds = (sender, receiver), context.model.protocol.kinds
+    row, to = context.row(of_sender, "j", "from"), context.row(of_receiver, "me", "from")
     up = f"(model_phase != CUT_OFF || {kinds[sender].name}___up({row}))"
-    if not e.layout.has_sides:
+    if not context.layout.has_sides:
         return up
     return f"{up} && {kinds[receiver].name}___side({to}) == {kinds[sender].name}___side({row})"

@@ -185,10 +185,10 @@ def _emit_call(statement: ir.Call, emitter: Emitter, point: int) -> str:
     return "{\n" + "\n".join(lines) + emit_block(procedure.body, inner, point) + "\n}"
 
 
-def _emit_range_check(value: str, of: Type, source: ir.Expression | None) -> str:
+def _emit_range_check(value: str, type_: Type, source: ir.Expression | None) -> str:
     """Return C code that fails the step if a value is outside the range of its type."""
-    optional = isinstance(of, OptionType)
-    inner = of.of if isinstance(of, OptionType) else of
+    optional = isinstance(type_, OptionType)
+    inner = type_.of if isinstance(type_, OptionType) else type_
     match inner:
         case NatType():
             if isinstance(source, ir.Read | ir.Entry) and _is_nat(source.type):
@@ -200,40 +200,40 @@ def _emit_range_check(value: str, of: Type, source: ir.Expression | None) -> str
             return ""
         case _:
             assert_never(inner)
-    return f"if ({value} != {emit_none(of)} && {test}) goto failed;" if optional else f"if ({test}) goto failed;"
+    return f"if ({value} != {emit_none(type_)} && {test}) goto failed;" if optional else f"if ({test}) goto failed;"
 
 
-def _is_nat(of: Type) -> bool:
-    return isinstance(of.of if isinstance(of, OptionType) else of, NatType)
+def _is_nat(type_: Type) -> bool:
+    return isinstance(type_.of if isinstance(type_, OptionType) else type_, NatType)
 
 
 def _emit_assign(statement: ir.Assign, emitter: Emitter) -> str:
     variable = emitter.kind.variable(statement.variable)
     assert emitter.context.mine is not None
     target = emitter.context.mine[variable.name]
-    of = variable.type
-    if not isinstance(of, MapType):
-        return f"{target} = {emitter.translate(statement.value)}; {_emit_range_check(target, of, statement.value)}"
-    size = emitter.layout.model.size(of.key.kind)
+    type_ = variable.type
+    if not isinstance(type_, MapType):
+        return f"{target} = {emitter.translate(statement.value)}; {_emit_range_check(target, type_, statement.value)}"
+    size = emitter.layout.model.size(type_.key.kind)
     value, key = fresh_name("v"), fresh_name("k")
     if statement.key is not None:
-        check = _emit_range_check(value, of.value, statement.value)
+        check = _emit_range_check(value, type_.value, statement.value)
         # Evaluate the key last, as the reference semantics does, although the order has no effect.
         return (
-            f"{{ {c_type(of.value)} {value} = {emitter.translate(statement.value)}; {check} "
+            f"{{ {c_type(type_.value)} {value} = {emitter.translate(statement.value)}; {check} "
             f"{target}[{emitter.translate(statement.key)}] = {value}; }}"
         )
     loop = f"for (int64_t {key} = 0; {key} < {size}; {key}++)"
     if isinstance(statement.value.type, MapType):
         copied = fresh_name("m")
         read = f"{copied}[{key}] = {emit_map_entry(statement.value, key, emitter.context)};"
-        check = _emit_range_check(f"{copied}[{key}]", of.value, None)
+        check = _emit_range_check(f"{copied}[{key}]", type_.value, None)
         return (
-            f"{{ {c_type(of.value)} {copied}[{size}]; {loop} {{ {read} {check} }} "
+            f"{{ {c_type(type_.value)} {copied}[{size}]; {loop} {{ {read} {check} }} "
             f"{loop} {target}[{key}] = {copied}[{key}]; }}"
         )
-    check = _emit_range_check(value, of.value, statement.value)
-    declaration = f"{c_type(of.value)} {value} = {emitter.translate(statement.value)};"
+    check = _emit_range_check(value, type_.value, statement.value)
+    declaration = f"{c_type(type_.value)} {value} = {emitter.translate(statement.value)};"
     return f"{{ {declaration} {check} {loop} {target}[{key}] = {value}; }}"
 
 
@@ -252,17 +252,19 @@ def _emit_arguments(message: str, arguments: tuple[ir.Expression, ...], emitter:
     """
     declared = emitter.layout.model.protocol.message(message)
     lines, codes, fits = [], [], []
-    for position, (argument, (parameter, of)) in enumerate(zip(arguments, declared.parameters, strict=True)):
+    for position, (argument, (parameter, type_)) in enumerate(zip(arguments, declared.parameters, strict=True)):
         name = fresh_name("a")
-        lines.append(f"{c_type(of)} {name} = {emitter.translate(argument)}; {_emit_range_check(name, of, argument)}")
-        codes.append(to_code(of, name))
+        lines.append(
+            f"{c_type(type_)} {name} = {emitter.translate(argument)}; {_emit_range_check(name, type_, argument)}"
+        )
+        codes.append(to_code(type_, name))
         cap = emitter.layout.model.caps.arguments.get((message, position))
         if cap is not None:
             bound = emitter.bounds.index(f"{message}.{parameter} <= {cap}")
             limit = _emit_limit(cap, emitter.layout.model.faulty_caps.arguments.get((message, position)))
             exceeded, within = f"{name} > {limit}", f"{name} <= {emit_number(cap)}"
-            if isinstance(of, OptionType):
-                within = f"({name} == {emit_none(of)} || {within})"
+            if isinstance(type_, OptionType):
+                within = f"({name} == {emit_none(type_)} || {within})"
             lines.append(f"if (beyond < 0 && {exceeded}) beyond = {bound};")
             fits.append(within)
     return _MessageArguments(" ".join(lines), codes, " && ".join(fits) or "1")
@@ -330,7 +332,7 @@ def iter_assigned_variables(body: tuple[ir.Statement, ...], emitter: Emitter) ->
 
 def emit_event_function(function: EventFunction, emitter: Emitter) -> str:
     kind, ending = function.kind, emitter.ending
-    arguments = "".join(f", {c_type(of)} x{i}" for i, of in enumerate(function.parameters))
+    arguments = "".join(f", {c_type(type_)} x{i}" for i, type_ in enumerate(function.parameters))
     choosing = {
         position: _emit_choosing_handler(function, position, emitter) for position in range(len(function.handlers))
     }
@@ -443,14 +445,14 @@ def _emit_bindings(event: ir.Event) -> Iterator[str]:
 
 def emit_load(variable: ir.Variable, emitter: Emitter) -> str:
     """Return a C declaration that loads a variable from row `y`."""
-    of = variable.type
+    type_ = variable.type
     getter = f"{emitter.kind.name}__{variable.name}"
     name = f"v_{variable.name}"
-    if isinstance(of, MapType):
-        size = emitter.layout.model.size(of.key.kind)
+    if isinstance(type_, MapType):
+        size = emitter.layout.model.size(type_.key.kind)
         loop = f"for (int64_t key = 0; key < {size}; key++)"
-        return f"{c_type(of.value)} {name}[{size}]; {loop} {name}[key] = {getter}(y, key); (void){name};"
-    return f"{c_type(of)} {name} = {getter}(y); (void){name};"
+        return f"{c_type(type_.value)} {name}[{size}]; {loop} {name}[key] = {getter}(y, key); (void){name};"
+    return f"{c_type(type_)} {name} = {getter}(y); (void){name};"
 
 
 def _emit_limit(cap: int, lower: int | None) -> str:
@@ -464,18 +466,22 @@ def _emit_store(variable: ir.Variable, emitter: Emitter) -> str:
 
     A value beyond its bound ends the step, so the first such variable determines which bound is reported.
     """
-    of = variable.type
+    type_ = variable.type
     name, setter = f"v_{variable.name}", f"set_{emitter.kind.name}__{variable.name}"
     place = emitter.kind.name, variable.name
     cap = emitter.layout.model.caps.variables.get(place)
     limit = _emit_limit(cap or 0, emitter.layout.model.faulty_caps.variables.get(place))
-    if not isinstance(of, MapType):
+    if not isinstance(type_, MapType):
         stored = f"{setter}(y, {name});"
-        if cap is None or isinstance(of, SetType) or not is_number(of.of if isinstance(of, OptionType) else of):
+        if (
+            cap is None
+            or isinstance(type_, SetType)
+            or not is_number(type_.of if isinstance(type_, OptionType) else type_)
+        ):
             return "    " + stored
         bound = emitter.bounds.index(f"{variable.name} <= {cap}")
         return f"    if ({name} > {limit}) {emitter.ending.beyond.format(bound=bound)} {stored}"
-    size = emitter.layout.model.size(of.key.kind)
+    size = emitter.layout.model.size(type_.key.kind)
     loop = f"for (int64_t key = 0; key < {size}; key++)"
     check = ""
     if cap is not None:

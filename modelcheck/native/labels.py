@@ -55,7 +55,9 @@ def list_actions(layout: Layout) -> tuple[Action, ...]:
     actions = []
     for sending in layout.sendings:
         message = sending.message
-        senders, receivers = (model.names[model.kind_index[of]] for of in (message.sender, message.receiver))
+        senders, receivers = (
+            model.names[model.kind_index[kind_name]] for kind_name in (message.sender, message.receiver)
+        )
         combinations = prod(layout.argument_size(message, position) for position in range(len(message.parameters)))
         if combinations * len(senders) * len(receivers) > 1 << 16:
             raise UnsupportedModelError(

@@ -17,10 +17,10 @@ def emit_decode_arguments(layout: Layout, message: Message, index: str, names: t
     lines = []
     rest = index
     for position in reversed(range(len(message.parameters))):
-        of = message.parameters[position][1]
+        type_ = message.parameters[position][1]
         size = emit_number(layout.argument_size(message, position))
         code = f"{rest} % {size}" if position else rest
-        lines.append(f"const {c_type(of)} {names[position]} = {from_code(of, code)};")
+        lines.append(f"const {c_type(type_)} {names[position]} = {from_code(type_, code)};")
         rest = f"{rest} / {size}"
     return " ".join(reversed(lines))
 

@@ -77,7 +77,7 @@ def _encode_rows(layout: Layout, state: State) -> list[int]:
 
 
 def _encode_arguments(message: Message, packet: Packet) -> tuple[int, ...]:
-    return tuple(encode(of, a) for (_, of), a in zip(message.parameters, packet.arguments, strict=True))
+    return tuple(encode(type_, a) for (_, type_), a in zip(message.parameters, packet.arguments, strict=True))
 
 
 def _put_packet(layout: Layout, row: Row, words: list[int], packet: Packet) -> None:
@@ -115,8 +115,8 @@ def unpack(layout: Layout, packed: tuple[int, ...]) -> State:
             for variable in kind.variables:
                 block = row.blocks[f"var_{variable.name}"]
                 if isinstance(variable.type, MapType):
-                    of = variable.type.value
-                    values.append(tuple(decode(of, block.get(words, key)) for key in range(block.count)))
+                    type_ = variable.type.value
+                    values.append(tuple(decode(type_, block.get(words, key)) for key in range(block.count)))
                 else:
                     values.append(decode(variable.type, block.get(words, 0)))
             up = not layout.has_crash or bool(row.blocks["up"].get(words, 0))

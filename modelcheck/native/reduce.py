@@ -71,13 +71,13 @@ def _emit_reset(reset: _Reset) -> str:
 def _initial_bits(layout: Layout, block: Block, kind: ProcessKind, variable: str) -> list[tuple[int, int, int]]:
     """Return (word, mask, bits) for each word of a variable's initial value."""
     declared = kind.variable(variable)
-    of = declared.type.value if isinstance(declared.type, MapType) else declared.type
+    type_ = declared.type.value if isinstance(declared.type, MapType) else declared.type
     words: dict[int, tuple[int, int]] = {}
     for cell in range(block.count if block.width else 0):
         word, shift = block.place(cell)
         mask, bits = words.get(word, (0, 0))
         mask |= ((1 << block.width) - 1) << shift
-        words[word] = (mask, bits | encode(of, declared.initial) << shift)
+        words[word] = (mask, bits | encode(type_, declared.initial) << shift)
     return [(word, mask, bits) for word, (mask, bits) in sorted(words.items())]
 
 
@@ -105,7 +105,7 @@ def _emit_forget(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
     lookups = []
     for kind, names in zip(model.protocol.kinds, model.names, strict=True):
         entries: list[DeadMessages | None] = [entry for entry in messages if entry.kind == kind.name]
-        for receiver, entry in product(names, entries or [None]) if any(item.dead for item in messages) else ():
+        for receiver, entry in product(names, entries or [None]) if any(dead.dead for dead in messages) else ():
             lookups.append((receiver, entry, _build_needs_table(layout, receiver, entry, slots, masks)))
 
     def emit_lookup(lookup: tuple[Name, DeadMessages | None, list[int]]) -> str:
@@ -149,9 +149,9 @@ def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
     masks: dict[tuple[int, ...], int] = {}
     cases = []
     for number, receiver in enumerate(name for names in model.names for name in names):
-        of = next((entry for entry in messages if entry.kind == receiver.kind and entry.dead), None)
-        table = _build_needs_table(layout, receiver, of, slots, masks)
-        cases.append(f"    case {number}: at = {_emit_needs_lookup(layout, receiver, of, table)}; break;")
+        dead = next((entry for entry in messages if entry.kind == receiver.kind and entry.dead), None)
+        table = _build_needs_table(layout, receiver, dead, slots, masks)
+        cases.append(f"    case {number}: at = {_emit_needs_lookup(layout, receiver, dead, table)}; break;")
     rows = ", ".join("{" + (", ".join(f"UINT64_C({hex(m)})" for m in mask) or "0") + "}" for mask in masks)
     return "\n".join(
         [
@@ -166,12 +166,12 @@ def emit_needed_by(layout: Layout, messages: tuple[DeadMessages, ...]) -> str:
 
 def compute_dead_message_masks(layout: Layout, reductions: Reductions, index: int) -> list[int]:
     """Return the masks, by word, of the row bits that determine which messages are dead. Empty if none ever is."""
-    if not any(of.dead for of in reductions.messages):
+    if not any(dead.dead for dead in reductions.messages):
         return []
     masks = _sent_bits(layout, index)
     kind = layout.model.protocol.kinds[index].name
-    for of in reductions.messages:
-        for variable in of.variables if of.kind == kind else ():
+    for dead in reductions.messages:
+        for variable in dead.variables if dead.kind == kind else ():
             for word, bits in block_masks(layout.rows[index].blocks[f"var_{variable}"]).items():
                 masks[word] |= bits
     return masks

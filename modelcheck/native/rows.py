@@ -113,21 +113,21 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
     """
     for kind, row in zip(layout.model.protocol.kinds, layout.rows, strict=False):
         for variable in kind.variables:
-            of: Type = variable.type
+            type_: Type = variable.type
             key = ""
             cell: str | int = 0
-            if isinstance(of, MapType):
-                of = of.value
+            if isinstance(type_, MapType):
+                type_ = type_.value
                 key, cell = ", int64_t key", "key"
             block = row.blocks[f"var_{variable.name}"]
             name = f"{kind.name}__{variable.name}"
             yield (
-                f"static inline {c_type(of)} {name}(const uint64_t *row{key})\n"
-                f"{{ return {from_code(of, get(block, 'row', cell))}; }}"
+                f"static inline {c_type(type_)} {name}(const uint64_t *row{key})\n"
+                f"{{ return {from_code(type_, get(block, 'row', cell))}; }}"
             )
             yield (
-                f"static inline void set_{name}(uint64_t *row{key}, {c_type(of)} value)\n"
-                f"{{ {put(block, 'row', to_code(of, 'value'), cell)} }}"
+                f"static inline void set_{name}(uint64_t *row{key}, {c_type(type_)} value)\n"
+                f"{{ {put(block, 'row', to_code(type_, 'value'), cell)} }}"
             )
         # These are the values of flags without a bit. Such a timer is armed whenever its process is up.
         defaults = {"up": "1", "side": "0"} | {f"armed_{timer.name}": f"{kind.name}___up(row)" for timer in kind.timers}

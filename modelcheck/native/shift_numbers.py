@@ -48,15 +48,23 @@ def _emit_epoch_shift(layout: Layout, number: int, epoch: Epoch) -> str:
 
     Process variables are scanned before messages, because usually one is 0 and nothing needs to be done.
     """
-    messages = [item for item in _iter_messages(layout, epoch) if item.strides]
+    messages = [shifted_messages for shifted_messages in _iter_messages(layout, epoch) if shifted_messages.strides]
 
     def emit_message_loops(emit_body: Callable[[_ShiftedMessages], str]) -> str:
         placeholder = _ShiftedMessages(0, EMPTY_BLOCK, [])
-        return emit_each(messages, lambda item: _emit_message_loop(layout, item, emit_body(item)), placeholder)
+        return emit_each(
+            messages,
+            lambda shifted_messages: _emit_message_loop(layout, shifted_messages, emit_body(shifted_messages)),
+            placeholder,
+        )
 
     lower_least = "if (value < least) least = value;"
     if layout.model.network.is_growing_set:
-        drop = emit_message_loops(lambda item: _emit_values(item, f"if (value < least) {_emit_clear(item)}"))
+        drop = emit_message_loops(
+            lambda shifted_messages: _emit_values(
+                shifted_messages, f"if (value < least) {_emit_clear(shifted_messages)}"
+            )
+        )
         drop_stale = f"if (model_rebasing == REBASE_DROPPING_STALE) {{ {drop} }}"
         shift_messages = emit_message_loops(_emit_move_bit)
     else:
@@ -68,7 +76,7 @@ def _emit_epoch_shift(layout: Layout, number: int, epoch: Epoch) -> str:
     {_emit_variable_loops(layout, epoch, lambda _: lower_least)}
     if (!least) continue;
     {drop_stale}
-    {emit_message_loops(lambda item: _emit_values(item, lower_least))}
+    {emit_message_loops(lambda shifted_messages: _emit_values(shifted_messages, lower_least))}
     if (!least || least == UINT64_MAX) continue;
     {_emit_variable_loops(layout, epoch, lambda block: put(block, "row", "value - least"))}
     {shift_messages}

@@ -46,9 +46,9 @@ class UnsupportedModelError(Exception):
 # Values as codes -------------------------------------------------------------------------------------------------
 
 
-def domain_size(model: Model, of: Type, cap: int) -> int:
+def domain_size(model: Model, type_: Type, cap: int) -> int:
     """Return the number of codes that a type needs. `cap` is the largest `nat`."""
-    match of:
+    match type_:
         case BoolType():
             return 2
         case EnumType(values):
@@ -64,13 +64,13 @@ def domain_size(model: Model, of: Type, cap: int) -> int:
         case SetType(ProcessType(kind)):
             return 1 << min(model.size(kind), 20)
         case NumberType() | MapType():
-            raise UnsupportedModelError(f"the native engine cannot store a value of type {of}")
+            raise UnsupportedModelError(f"the native engine cannot store a value of type {type_}")
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def encode(of: Type, value: Value) -> int:
-    match of:
+def encode(type_: Type, value: Value) -> int:
+    match type_:
         case EnumType(values):
             return values.index(value)
         case IntType(low, _):
@@ -82,11 +82,11 @@ def encode(of: Type, value: Value) -> int:
         case BoolType() | NatType() | NumberType() | ProcessType() | MapType():
             return int(value)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def decode(of: Type, code: int) -> Value:
-    match of:
+def decode(type_: Type, code: int) -> Value:
+    match type_:
         case BoolType():
             return bool(code)
         case EnumType(values):
@@ -100,7 +100,7 @@ def decode(of: Type, code: int) -> Value:
         case NatType() | NumberType() | ProcessType() | MapType():
             return code
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def bits_for(codes: int) -> int:
@@ -236,7 +236,9 @@ def _lay_out_row(blocks: Iterable[Block]) -> Row:
             used[word] += bits
         else:
             per_word = WORD_BITS // block.width
-            positioned = Block(block.name, block.dims, block.width, block.content, len(used), 0, per_word)
+            positioned = Block(
+                block.name, block.dims, block.width, block.content, len(used), shift=0, per_word=per_word
+            )
             remaining = block.count
             while remaining > 0:
                 used.append(min(remaining, per_word) * block.width)
@@ -305,11 +307,11 @@ class Layout:
         for variable in kind.variables:
             cap = model.caps.variables.get((kind.name, variable.name), 0)
             dims: tuple[Dim, ...] = ()
-            of = variable.type
-            if isinstance(of, MapType):
-                dims = (Dim(model.size(of.key.kind), of.key.kind),)
-                of = of.value
-            yield Block(f"var_{variable.name}", dims, *self._content(of, cap))
+            type_ = variable.type
+            if isinstance(type_, MapType):
+                dims = (Dim(model.size(type_.key.kind), type_.key.kind),)
+                type_ = type_.value
+            yield Block(f"var_{variable.name}", dims, *self._content(type_, cap))
         for timer in kind.timers:
             if (kind.name, timer.name) not in self.armed:
                 yield Block(f"armed_{timer.name}", (), 1, PlainValue())
@@ -331,8 +333,8 @@ class Layout:
                     content = MessageCode(kind.name, receiver.name)
                     yield Block(f"link_{receiver.name}", dims, bits_for(codes), content)
 
-    def _content(self, of: Type, cap: int) -> tuple[int, Content]:
-        match of:
+    def _content(self, type_: Type, cap: int) -> tuple[int, Content]:
+        match type_:
             case SetType(ProcessType(kind)):
                 return self.model.size(kind), Members(kind)
             case ProcessType(kind):
@@ -340,9 +342,9 @@ class Layout:
             case OptionType(ProcessType(kind)):
                 return bits_for(self.model.size(kind) + 1), ProcessCode(kind, 1)
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | MapType():
-                return bits_for(domain_size(self.model, of, cap)), PlainValue()
+                return bits_for(domain_size(self.model, type_, cap)), PlainValue()
             case _:
-                assert_never(of)
+                assert_never(type_)
 
     def argument_size(self, message: Message, position: int) -> int:
         cap = self.model.caps.arguments.get((message.name, position), 0)
@@ -352,9 +354,9 @@ class Layout:
         """Return one axis per argument, plus one for the receiver unless the message is only ever broadcast."""
         message = sending.message
         dims = []
-        for position, (_, of) in enumerate(message.parameters):
+        for position, (_, type_) in enumerate(message.parameters):
             size = self.argument_size(message, position)
-            match of:
+            match type_:
                 case ProcessType(kind):
                     dims.append(Dim(size, kind))
                 case OptionType(ProcessType(kind)):
@@ -364,7 +366,7 @@ class Layout:
                 case BoolType() | EnumType() | NatType() | IntType() | NumberType() | OptionType() | MapType():
                     dims.append(Dim(size))
                 case _:
-                    assert_never(of)
+                    assert_never(type_)
         if not sending.broadcast_only:
             dims.append(Dim(self.model.size(message.receiver), message.receiver))
         return tuple(dims)
@@ -406,7 +408,7 @@ class Layout:
         return index
 
     def arguments(self, message: Message, codes: tuple[int, ...]) -> tuple[Value, ...]:
-        return tuple(decode(of, code) for (_, of), code in zip(message.parameters, codes, strict=True))
+        return tuple(decode(type_, code) for (_, type_), code in zip(message.parameters, codes, strict=True))
 
     # Row offsets and sizes ----------------------------------------------------------------------------------------
 

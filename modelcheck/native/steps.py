@@ -19,7 +19,7 @@ Timeouts = Callable[[EmitContext, int, ProcessKind], Iterator[str]]
 
 
 def expand(
-    e: EmitContext,
+    context: EmitContext,
     timeouts: Timeouts | None = None,
     passing: Callable[[EmitContext], Iterator[str]] = emit_tick_step,
 ) -> str:
@@ -33,57 +33,59 @@ static void model_expand(struct worker *w, const uint64_t *state)
 {{
     uint64_t from[ROW_CAPACITY];
     unpack(state, from);
-{_emit_steps(e, timeouts or _emit_timeouts, passing)}
+{_emit_steps(context, timeouts or _emit_timeouts, passing)}
 }}"""
 
 
-def emit_process_range_steps(e: EmitContext) -> str:
+def emit_process_range_steps(context: EmitContext) -> str:
     """Return the C function `steps_of`, which expands a range of processes. Every step must belong to one process."""
     return f"""
 static void steps_of(struct worker *w, const uint64_t *from, int64_t first, int64_t last)
 {{
-{_emit_steps(e, _emit_timeouts, emit_tick_step)}
+{_emit_steps(context, _emit_timeouts, emit_tick_step)}
 }}"""
 
 
-def _emit_steps(e: EmitContext, timeouts: Timeouts, passing: Callable[[EmitContext], Iterator[str]]) -> str:
-    widest = max(1, *(row.words for row in e.layout.rows))
+def _emit_steps(context: EmitContext, timeouts: Timeouts, passing: Callable[[EmitContext], Iterator[str]]) -> str:
+    widest = max(1, *(row.words for row in context.layout.rows))
     parts = [
         "    static const uint64_t nothing[COVER_WORDS];",
         f"    uint64_t base[ROW_CAPACITY], y[{emit_capacity(widest)}];",
         "    (void)nothing; (void)base; (void)y;",
     ]
-    for index, kind in e.kinds():
-        able = f"    if (!({is_able(e, kind, e.row(index, 'me', 'from'))})) continue;"
-        local_steps = [able, *timeouts(e, index, kind), *_emit_requests(e, index, kind)]
-        if e.model.network.is_growing_set:
-            parts.append(e.emit_acting_loop(index, "\n".join([*local_steps, *from_set(e, index, kind)])))
+    for index, kind in context.kinds():
+        able = f"    if (!({is_able(context, kind, context.row(index, 'me', 'from'))})) continue;"
+        local_steps = [able, *timeouts(context, index, kind), *_emit_requests(context, index, kind)]
+        if context.model.network.is_growing_set:
+            parts.append(context.emit_acting_loop(index, "\n".join([*local_steps, *from_set(context, index, kind)])))
         else:
-            parts += [e.emit_process_loop(index, "\n".join(local_steps)), *from_links(e, index, kind)]
-    return "\n".join([*parts, *emit_fault_steps(e), *passing(e)])
+            parts += [context.emit_process_loop(index, "\n".join(local_steps)), *from_links(context, index, kind)]
+    return "\n".join([*parts, *emit_fault_steps(context), *passing(context)])
 
 
-def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
+def _emit_timeouts(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     """Yield C code that fires the timers of process `me`, which must be able to act."""
-    row = e.row(index, "me", "from")
-    copy_row = e.copy_row(index)
+    row = context.row(index, "me", "from")
+    copy_row = context.copy_row(index)
     for timer in kind.timers:
         armed = f"{kind.name}___armed_{timer.name}"
-        due = f"{armed}({row}) && {may_fire(e, kind, timer.name, row)}"
-        yield f"    if ({due}) {{ {copy_row} set_{armed}(y, 0); {run(e, index, f'timeout_{timer.name}', 'from')} }}"
+        due = f"{armed}({row}) && {may_fire(context, kind, timer.name, row)}"
+        fire = run(context, index, f"timeout_{timer.name}", "from")
+        yield f"    if ({due}) {{ {copy_row} set_{armed}(y, 0); {fire} }}"
 
 
-def _emit_requests(e: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
+def _emit_requests(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[str]:
     """Yield C code for the actions and inputs of process `me`, which must be able to act."""
-    copy_row = e.copy_row(index)
-    for function in e.functions():
+    copy_row = context.copy_row(index)
+    for function in context.functions():
         event = function.handlers[0].event
         if function.kind == kind and isinstance(event, OnAction):
-            yield f"    {copy_row} {run(e, index, f'action_{event.name}', 'from')}"
+            yield f"    {copy_row} {run(context, index, f'action_{event.name}', 'from')}"
         elif function.kind == kind and isinstance(event, OnInput):
             names = tuple(f"x{i}" for i in range(len(function.parameters)))
-            step = f"{copy_row} {run(e, index, f'input_{event.name}', 'from', names)}"
-            for name, of in reversed(list(zip(names, function.parameters, strict=True))):
-                loop = f"for (uint64_t {name}_code = 0; {name}_code < {count_of(of, e.model.size)}; {name}_code++)"
-                step = f"{loop} {{ const {c_type(of)} {name} = {from_code(of, f'{name}_code')}; {step} }}"
+            step = f"{copy_row} {run(context, index, f'input_{event.name}', 'from', names)}"
+            for name, type_ in reversed(list(zip(names, function.parameters, strict=True))):
+                value_count = count_of(type_, context.model.size)
+                loop = f"for (uint64_t {name}_code = 0; {name}_code < {value_count}; {name}_code++)"
+                step = f"{loop} {{ const {c_type(type_)} {name} = {from_code(type_, f'{name}_code')}; {step} }}"
             yield f"    {step}"

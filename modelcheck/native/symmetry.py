@@ -33,14 +33,14 @@ def symmetric_kinds(layout: Layout) -> tuple[int, ...]:
 
 def has_process_arguments(layout: Layout, content: MessageCode) -> bool:
     return any(
-        _is_process(of)
+        _is_process(type_)
         for message, _, _ in layout.code_ranges(content.sender, content.receiver)
-        for _, of in message.parameters
+        for _, type_ in message.parameters
     )
 
 
-def _is_process(of: object) -> bool:
-    match of:
+def _is_process(type_: object) -> bool:
+    match type_:
         case ProcessType() | SetType() | OptionType(ProcessType()):
             return True
         case _:
@@ -174,7 +174,7 @@ def _emit_row_swap(layout: Layout, row: Row, kind: str, pairs: list[tuple[int, i
     yield emit_each(_plan_swap(layout, row, kind), lambda plan: _emit_swap_plan(plan, pairs), _SwapPlan())
     for block in row.blocks.values():
         match block.content:
-            case ProcessCode(of, first) if of == kind and block.width:
+            case ProcessCode(type_, first) if type_ == kind and block.width:
                 for cell in range(block.count):
                     word, shift = emit_cell_position(block, cell)
                     yield (
@@ -195,8 +195,8 @@ def _emit_recoding_table(layout: Layout, content: MessageCode, kind: str, pairs:
         for message, first, count in layout.code_ranges(content.sender, content.receiver):
             for index in range(count):
                 arguments = []
-                for code, (_, of) in zip(layout.argument_codes(message, index), message.parameters, strict=True):
-                    match of:
+                for code, (_, type_) in zip(layout.argument_codes(message, index), message.parameters, strict=True):
+                    match type_:
                         case ProcessType(other) if other == kind:
                             code = _swap_index(code, Dim(0, kind), a, b)
                         case OptionType(ProcessType(other)) if other == kind:

@@ -15,29 +15,29 @@ from oneleader.spec.environment import Flag
 from oneleader.spec.protocol import Clocks, PauseClock, ProcessKind, TimerClock
 
 
-def may_fire(e: EmitContext, kind: ProcessKind, timer: str, row: str) -> str:
+def may_fire(context: EmitContext, kind: ProcessKind, timer: str, row: str) -> str:
     """Return a C condition that tests whether an armed timer has run for at least its minimum duration."""
-    clocks = e.model.protocol.clocks
+    clocks = context.model.protocol.clocks
     clock = clocks.timer(kind.name, timer) if clocks is not None else None
     return "1" if clock is None else f"{kind.name}__{clock.variable}({row}) >= {clock.shortest}"
 
 
-def emit_advance_clocks(e: EmitContext, clocks: Clocks) -> str:
+def emit_advance_clocks(context: EmitContext, clocks: Clocks) -> str:
     """Return C statements that advance `rows` by one tick, or set `may` to 0 if a deadline blocks the tick."""
-    pauses = [_emit_advance_pause(e, pause) for pause in clocks.pauses if pause.lasted is not None]
-    timers = [_emit_advance_timer(e, clock) for clock in clocks.timers]
-    ages = _emit_age_messages(e, clocks.delay) if clocks.delay is not None else ()
+    pauses = [_emit_advance_pause(context, pause) for pause in clocks.pauses if pause.lasted is not None]
+    timers = [_emit_advance_timer(context, clock) for clock in clocks.timers]
+    ages = _emit_age_messages(context, clocks.delay) if clocks.delay is not None else ()
     return "\n".join([*pauses, *timers, *ages])
 
 
-def emit_tick_step(e: EmitContext) -> Iterator[str]:
+def emit_tick_step(context: EmitContext) -> Iterator[str]:
     """Yield the C code for the tick step, if the protocol has clocks."""
-    clocks = e.model.protocol.clocks
+    clocks = context.model.protocol.clocks
     if clocks is None:
         return
-    body = emit_advance_clocks(e, clocks)
+    body = emit_advance_clocks(context, clocks)
     # A labelled search may measure durations, so it needs the tick even if no clock changes.
-    label = f"LABEL({e.emit_label(ActionKind.FAULT, TICK)});"
+    label = f"LABEL({context.emit_label(ActionKind.FAULT, TICK)});"
     yield f"""
     {{
         uint64_t rows[ROW_CAPACITY];
@@ -49,11 +49,11 @@ def emit_tick_step(e: EmitContext) -> Iterator[str]:
     }}"""
 
 
-def _emit_advance_pause(e: EmitContext, pause: PauseClock) -> str:
-    index = e.model.kind_index[pause.kind]
-    row = e.row(index, "me", "rows")
+def _emit_advance_pause(context: EmitContext, pause: PauseClock) -> str:
+    index = context.model.kind_index[pause.kind]
+    row = context.row(index, "me", "rows")
     lasted = f"{pause.kind}__{pause.lasted}"
-    return e.emit_process_loop(
+    return context.emit_process_loop(
         index,
         f"""
         if (!{pause.kind}__{pause.variable}({row})) continue;
@@ -62,12 +62,12 @@ def _emit_advance_pause(e: EmitContext, pause: PauseClock) -> str:
     )
 
 
-def _emit_advance_timer(e: EmitContext, clock: TimerClock) -> str:
-    index = e.model.kind_index[clock.kind]
-    row = e.row(index, "me", "rows")
+def _emit_advance_timer(context: EmitContext, clock: TimerClock) -> str:
+    index = context.model.kind_index[clock.kind]
+    row = context.row(index, "me", "rows")
     name = f"{clock.kind}__{clock.variable}"
-    paused = emit_flag_test(e, e.model.protocol.kinds[index], Flag.PAUSED, row)
-    return e.emit_process_loop(
+    paused = emit_flag_test(context, context.model.protocol.kinds[index], Flag.PAUSED, row)
+    return context.emit_process_loop(
         index,
         f"""
         const int64_t count = {name}({row});
@@ -76,33 +76,33 @@ def _emit_advance_timer(e: EmitContext, clock: TimerClock) -> str:
     )
 
 
-def _emit_age_messages(e: EmitContext, delay: int) -> Iterator[str]:
+def _emit_age_messages(context: EmitContext, delay: int) -> Iterator[str]:
     """Yield C code that ages all in-flight messages by one tick.
 
     The age is a message's last argument, so adding 1 to a code ages it and keeps the codes in order. A message that has
     reached the maximum delay blocks the tick if it can be delivered.
     """
-    for receiver, receiving in e.kinds():
-        to = e.row(receiver, "me", "from")
-        for sender, sending in e.kinds():
-            ranges = e.layout.code_ranges(sending.name, receiving.name)
+    for receiver, receiving in context.kinds():
+        to = context.row(receiver, "me", "from")
+        for sender, sending in context.kinds():
+            ranges = context.layout.code_ranges(sending.name, receiving.name)
             if not ranges:
                 continue
             link = f"{sending.name}___{receiving.name}"
-            row = e.row(sender, "j", "rows")
-            sides = f"{receiving.name}___side({to}) == {sending.name}___side({e.row(sender, 'j', 'from')})"
+            row = context.row(sender, "j", "rows")
+            sides = f"{receiving.name}___side({to}) == {sending.name}___side({context.row(sender, 'j', 'from')})"
             first = "".join(
                 f"code < {emit_bits(start + count)} ? {emit_bits(start)} : " for _, start, count in ranges[:-1]
             )
-            yield e.emit_process_loop(
+            yield context.emit_process_loop(
                 receiver,
                 f"""
-        for (int64_t j = 0; j < {e.model.sizes[sender]}; j++)
-        for (int64_t i = 0; i < {emit_number(e.model.channel)}; i++) {{
+        for (int64_t j = 0; j < {context.model.sizes[sender]}; j++)
+        for (int64_t i = 0; i < {emit_number(context.model.channel)}; i++) {{
             const uint64_t code = cell_{link}({row}, me, i);
             if (!code) break;
             const uint64_t first = {first}{emit_bits(ranges[-1][1])};
             if ((code - first) % {delay + 1} < {delay}) put_cell_{link}({row}, me, i, code + 1);
-            else if ({is_able(e, receiving, to)} && {sides}) may = 0;
+            else if ({is_able(context, receiving, to)} && {sides}) may = 0;
         }}""",
             )

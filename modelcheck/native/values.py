@@ -38,8 +38,8 @@ class _NameCounter(threading.local):
 _names = _NameCounter()
 
 
-def c_type(of: Type) -> str:
-    return "uint64_t" if isinstance(of, SetType) else "int64_t"
+def c_type(type_: Type) -> str:
+    return "uint64_t" if isinstance(type_, SetType) else "int64_t"
 
 
 def local_name(local: Local) -> str:
@@ -55,15 +55,15 @@ def restart_names() -> None:
     _names.numbers = count()
 
 
-def emit_none(of: Type) -> str:
+def emit_none(type_: Type) -> str:
     """Return the C constant for `none` in an option type."""
-    inner = of.of if isinstance(of, OptionType) else of
+    inner = type_.of if isinstance(type_, OptionType) else type_
     return "NO_NUMBER" if is_number(inner) else "NONE"
 
 
-def to_code(of: Type, value: str) -> str:
+def to_code(type_: Type, value: str) -> str:
     """Return a C expression that encodes a value, like `state_layout.encode`."""
-    match of:
+    match type_:
         case IntType(low, _) if low:
             return f"(({value}) - ({low}))"
         case OptionType(inner):
@@ -73,11 +73,11 @@ def to_code(of: Type, value: str) -> str:
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType() | MapType():
             return f"({value})"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def from_code(of: Type, code: str) -> str:
-    match of:
+def from_code(type_: Type, code: str) -> str:
+    match type_:
         case SetType():
             return f"({code})"
         case IntType(low, _) if low:
@@ -89,21 +89,21 @@ def from_code(of: Type, code: str) -> str:
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
             return f"((int64_t)({code}))"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def emit_constant(value: Value, of: Type) -> str:
-    match of:
+def emit_constant(value: Value, type_: Type) -> str:
+    match type_:
         case SetType():
             return f"UINT64_C({sum(1 << member for member in value)})"
         case EnumType(values):
             return str(values.index(value))
         case OptionType(inner):
-            return emit_none(of) if value is None else emit_constant(value, inner)
+            return emit_none(type_) if value is None else emit_constant(value, inner)
         case BoolType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
             return f"INT64_C({int(value)})"
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def emit_all_processes(model: Model, kind: str) -> str:

@@ -18,61 +18,66 @@ from oneleader.spec.protocol import Fault, ProcessKind, Variable
 from oneleader.spec.types import MapType
 
 
-def emit_fault_steps(e: EmitContext) -> Iterator[str]:
+def emit_fault_steps(context: EmitContext) -> Iterator[str]:
     """Yield C code for all faults and recoveries.
 
     Faults occur only before stabilization, and crashed processes do not recover from the phase LEFT on. See `enum
     phase`.
     """
-    clocks = e.model.protocol.clocks
-    for fault, step in e.model.steps_of_faults:
+    clocks = context.model.protocol.clocks
+    for fault, step in context.model.steps_of_faults:
         if fault.up_to != 0:
-            yield _emit_fault(e, fault, step)
-    for index, kind in e.kinds():
-        recovery = _emit_process_step(e, index, kind, RECOVERY, "from")
-        yield emit_if(e.layout.has_crash, f"    if (model_phase < LEFT) {{\n{recovery}\n    }}")
-    if e.layout.has_sides:
-        yield f"    LABEL({e.emit_label(ActionKind.RETURN, HEAL)});\n    heal(w, from);"
+            yield _emit_fault(context, fault, step)
+    for index, kind in context.kinds():
+        recovery = _emit_process_step(context, index, kind, RECOVERY, "from")
+        yield emit_if(context.layout.has_crash, f"    if (model_phase < LEFT) {{\n{recovery}\n    }}")
+    if context.layout.has_sides:
+        yield f"    LABEL({context.emit_label(ActionKind.RETURN, HEAL)});\n    heal(w, from);"
     for pause in clocks.pauses if clocks is not None else ():
-        index = e.model.kind_index[pause.kind]
-        yield _emit_process_step(e, index, e.model.protocol.kinds[index], RESUMPTION, "from")
+        index = context.model.kind_index[pause.kind]
+        yield _emit_process_step(context, index, context.model.protocol.kinds[index], RESUMPTION, "from")
 
 
-def _emit_fault(e: EmitContext, fault: Fault, step: ProcessStep | NetworkStep) -> str:
+def _emit_fault(context: EmitContext, fault: Fault, step: ProcessStep | NetworkStep) -> str:
     """Return C code for the steps of one fault. Each step increments the fault's counter if it is bounded."""
     condition, base, increment = "model_phase == FAULTY", "from", ""
     if fault.up_to is not None:
-        block, offset = e.layout.rows[-1].blocks[f"spent{e.model.bounded_faults.index(fault)}"], e.layout.offsets[-1]
+        block, offset = (
+            context.layout.rows[-1].blocks[f"spent{context.model.bounded_faults.index(fault)}"],
+            context.layout.offsets[-1],
+        )
         condition += f" && {get(block, f'(from + {emit_number(offset)})')} < {fault.up_to}"
         base = "base"
         word = emit_number(offset + block.word)
         increment = f"memcpy(base, from, ROW_BYTES); base[{word}] += {emit_bits(1 << block.shift)};"
     match step:
         case ProcessStep():
-            affected = ((index, kind) for index, kind in e.kinds() if fault.happens_to(kind.name))
-            steps = "\n".join(_emit_process_step(e, index, kind, step, base) for index, kind in affected)
+            affected = ((index, kind) for index, kind in context.kinds() if fault.happens_to(kind.name))
+            steps = "\n".join(_emit_process_step(context, index, kind, step, base) for index, kind in affected)
         case NetworkStep():
             steps = f"    split(w, from, {base});"
         case _:
             assert_never(step)
-    return f"    if ({condition}) {{\n    {increment} {fault_label(e)}\n{steps}\n    }}"
+    return f"    if ({condition}) {{\n    {increment} {fault_label(context)}\n{steps}\n    }}"
 
 
-def _emit_process_step(e: EmitContext, index: int, kind: ProcessKind, step: ProcessStep, base: str) -> str:
+def _emit_process_step(context: EmitContext, index: int, kind: ProcessKind, step: ProcessStep, base: str) -> str:
     """Return C code that applies an environment step to each eligible process of one type."""
     fault = "STEP" if step in (RECOVERY, RESUMPTION) else "FAULT"
     name = "start" if step.starts else "nothing"
-    spared = [f"me == {process.number}" for process in e.model.spared if process.kind == kind.name and fault == "FAULT"]
+    spared = [
+        f"me == {process.number}" for process in context.model.spared if process.kind == kind.name and fault == "FAULT"
+    ]
     skipped = f"if ({' || '.join(spared)}) continue;" if spared else ""
-    return e.emit_acting_loop(
+    return context.emit_acting_loop(
         index,
         f"""
         {skipped}
-        if (!({are(e, kind, step.needs, e.row(index, "me", "from"))})) continue;
-        {e.copy_row(index)}
+        if (!({are(context, kind, step.needs, context.row(index, "me", "from"))})) continue;
+        {context.copy_row(index)}
         {emit_erase_call(kind, step.forgets)}
-        {emit_set_flags(e, kind, step.sets)}
-        {run(e, index, name, base, step=fault)}""",
+        {emit_set_flags(context, kind, step.sets)}
+        {run(context, index, name, base, step=fault)}""",
     )
 
 
@@ -84,38 +89,38 @@ def emit_erase_call(kind: ProcessKind, what: StateLoss) -> str:
     return "" if what is StateLoss.NOTHING else f"{kind.name}___forget_{what.name.lower()}(y);"
 
 
-def emit_erase_functions(e: EmitContext) -> Iterator[str]:
+def emit_erase_functions(context: EmitContext) -> Iterator[str]:
     """Yield the C functions that `emit_erase_call` calls. They also stop all timers."""
-    for _, kind in e.kinds():
-        for what in (StateLoss.MEMORY, StateLoss.DISK):
-            lost = [v for v in kind.variables if not v.survives(disk_loss=what is StateLoss.DISK)]
+    for _, kind in context.kinds():
+        for loss in (StateLoss.MEMORY, StateLoss.DISK):
+            lost = [v for v in kind.variables if not v.survives(disk_loss=loss is StateLoss.DISK)]
             lines = [
-                *(_emit_reset(e, kind, variable) for variable in lost),
+                *(_emit_reset(context, kind, variable) for variable in lost),
                 *(f"set_{kind.name}___armed_{timer.name}(y, 0);" for timer in kind.timers),
             ]
-            head = f"static inline void {kind.name}___forget_{what.name.lower()}(uint64_t *y)"
+            head = f"static inline void {kind.name}___forget_{loss.name.lower()}(uint64_t *y)"
             yield head + "\n{\n    (void)y;\n" + "".join(f"    {line}\n" for line in lines) + "}"
 
 
-def _emit_reset(e: EmitContext, kind: ProcessKind, variable: Variable) -> str:
-    of, setter = variable.type, f"set_{kind.name}__{variable.name}"
-    if isinstance(of, MapType):
-        value = emit_constant(variable.initial, of.value)
-        return f"for (int64_t key = 0; key < {e.model.size(of.key.kind)}; key++) {setter}(y, key, {value});"
-    return f"{setter}(y, {emit_constant(variable.initial, of)});"
+def _emit_reset(context: EmitContext, kind: ProcessKind, variable: Variable) -> str:
+    type_, setter = variable.type, f"set_{kind.name}__{variable.name}"
+    if isinstance(type_, MapType):
+        value = emit_constant(variable.initial, type_.value)
+        return f"for (int64_t key = 0; key < {context.model.size(type_.key.kind)}; key++) {setter}(y, key, {value});"
+    return f"{setter}(y, {emit_constant(variable.initial, type_)});"
 
 
 # Partitions ----------------------------------------------------------------------------------------------------------
 
 
-def emit_partition_functions(e: EmitContext) -> Iterator[str]:
+def emit_partition_functions(context: EmitContext) -> Iterator[str]:
     """Yield the C functions `split` and `heal` and their helpers, if the network can be partitioned."""
-    if not e.layout.has_sides:
+    if not context.layout.has_sides:
         return
     read, write, first = [], [], 0
-    for index, kind in e.kinds():
-        row = e.row(index, "k", "rows")
-        size = e.model.sizes[index]
+    for index, kind in context.kinds():
+        row = context.row(index, "k", "rows")
+        size = context.model.sizes[index]
         loop = f"    for (int k = 0; k < {size}; k++)\n        "
         read.append(f"{loop}cut |= (uint64_t){kind.name}___side({row}) << ({first} + k);")
         write.append(f"{loop}set_{kind.name}___side({row}, (int64_t)(cut >> ({first} + k) & 1));")

@@ -56,14 +56,14 @@ class Glyphs:
 
 UNICODE = Glyphs(
     {(False, False): "│┃", (False, True): "╎╏", (True, False): "░▓", (True, True): "┊┋"},
-    "·",
-    "─",
-    "╌",
-    "┈",
-    "├┠",
-    "┤┨",
-    "┼╂",
-    {
+    down="·",
+    line="─",
+    divider="╌",
+    passing="┈",
+    to_right="├┠",
+    to_left="┤┨",
+    crossing="┼╂",
+    marks={
         StepKind.RESTART: "↻",
         StepKind.DISK_LOSS: "⊘",
         StepKind.CRASH: "✗",
@@ -71,20 +71,20 @@ UNICODE = Glyphs(
         StepKind.PAUSE: "‖",
         StepKind.RESUME: "▸",
     },
-    "●",
-    "✗",
-    "─",
+    mark="●",
+    lost="✗",
+    rule="─",
 )
 ASCII = Glyphs(
     {(False, False): "|#", (False, True): ":%", (True, False): "!$", (True, True): ";&"},
-    ".",
-    "-",
-    "~",
-    "=",
-    "|#",
-    "|#",
-    "++",
-    {
+    down=".",
+    line="-",
+    divider="~",
+    passing="=",
+    to_right="|#",
+    to_left="|#",
+    crossing="++",
+    marks={
         StepKind.RESTART: "R",
         StepKind.DISK_LOSS: "D",
         StepKind.CRASH: "X",
@@ -92,9 +92,9 @@ ASCII = Glyphs(
         StepKind.PAUSE: "P",
         StepKind.RESUME: ">",
     },
-    "*",
-    "X",
-    "-",
+    mark="*",
+    lost="X",
+    rule="-",
 )
 
 Piece = tuple[str, str]

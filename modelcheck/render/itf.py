@@ -113,7 +113,9 @@ def _encode_state(model: Model, state: State) -> dict[str, Any]:
 
 def _encode_packet(model: Model, packet: Packet) -> dict[str, Any]:
     parameters = model.protocol.message(packet.message).parameters
-    arguments = {name: _encode_value(value, of) for value, (name, of) in zip(packet.arguments, parameters, strict=True)}
+    arguments = {
+        name: _encode_value(value, type_) for value, (name, type_) in zip(packet.arguments, parameters, strict=True)
+    }
     return {
         "message": packet.message,
         "sender": str(packet.sender),
@@ -122,8 +124,8 @@ def _encode_packet(model: Model, packet: Packet) -> dict[str, Any]:
     }
 
 
-def _encode_value(value: types.Value, of: types.Type) -> Any:
-    match of:
+def _encode_value(value: types.Value, type_: types.Type) -> Any:
+    match type_:
         case types.OptionType(inner):
             return "none" if value is None else _encode_value(value, inner)
         case types.ProcessType(kind):
@@ -135,7 +137,7 @@ def _encode_value(value: types.Value, of: types.Type) -> Any:
         case types.BoolType() | types.EnumType() | types.NatType() | types.IntType() | types.NumberType():
             return _encode_int(value) if isinstance(value, int) and not isinstance(value, bool) else value
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _encode_int(value: int) -> dict[str, str]:

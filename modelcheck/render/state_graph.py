@@ -115,8 +115,10 @@ def _build_node_attributes(
 ) -> dict[str, Any]:
     names = [name for names in model.names for name in names]
     leading = ((name, get_leader_token(model, state, name)) for name in names)
-    violated = (item.name for item in list_checked_properties(model) if item.is_violation and not item.in_step)
-    items = {item.name: item for item in list_checked_properties(model)}
+    violated = (
+        checked.name for checked in list_checked_properties(model) if checked.is_violation and not checked.in_step
+    )
+    items = {checked.name: checked for checked in list_checked_properties(model)}
     return {
         "state": state,
         "label": "\n".join(_describe_state(model, start, state)) or "initial state",
@@ -132,8 +134,8 @@ def _build_node_attributes(
 
 
 def _find_step_violations(model: Model, before: State, after: State) -> tuple[str, ...]:
-    items = (item for item in list_checked_properties(model) if item.is_violation and item.in_step)
-    return tuple(item.name for item in items if is_hit_in_step(model, item, before, after))
+    items = (checked for checked in list_checked_properties(model) if checked.is_violation and checked.in_step)
+    return tuple(checked.name for checked in items if is_hit_in_step(model, checked, before, after))
 
 
 # Words ---------------------------------------------------------------------------------------------------------------

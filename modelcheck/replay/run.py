@@ -126,9 +126,9 @@ _FIELD_MISMATCHES = {
 
 
 def _find_property(trace: Trace, name: str, is_violation: bool) -> CheckedProperty:
-    for item in list_checked_properties(trace.model):
-        if item.name == name and item.is_violation is is_violation:
-            declared = item.declared
+    for checked in list_checked_properties(trace.model):
+        if checked.name == name and checked.is_violation is is_violation:
+            declared = checked.declared
             without = frozenset() if declared is None else declared.without
             if conflicting := [
                 fault.kind.value for fault in trace.model.faults if fault.kind in without and fault.up_to != 0
@@ -136,7 +136,7 @@ def _find_property(trace: Trace, name: str, is_violation: bool) -> CheckedProper
                 raise ReplayError(
                     len(trace), f"`{name}` assumes no {conflicting[0]}, but the trace's model allows that fault"
                 )
-            return item
+            return checked
     description = "property that can be violated" if is_violation else "`reachable` property"
     raise ReplayError(len(trace), f"the spec has no {description} `{name}`")
 
@@ -161,26 +161,26 @@ def explain_violation(trace: Trace, name: str) -> Violation:
             raise ReplayError(len(trace), f"the trace ends here without violating `{name}`: {error}") from None
     if trace.loop is not None:
         raise ReplayError(len(trace), f"the trace has a cycle, but `{name}` is not a liveness property")
-    item = _find_property(trace, name, True)
+    checked = _find_property(trace, name, True)
     last = trace.steps[-1] if trace.steps else None
     if name == FAILURE and last is not None and last.failure is not None:
         return explain_failure(trace.model, last.failure)
     try:
         if name != FAILURE and not (last is not None and last.failure is not None):
-            if item.declared is None:
+            if checked.declared is None:
                 return explain_standard(trace.model, name, trace.states[-1])
-            if not item.in_step:
-                return explain(trace.model, item.declared, trace.states[-1])
+            if not checked.in_step:
+                return explain(trace.model, checked.declared, trace.states[-1])
             if trace.steps:
-                return explain(trace.model, item.declared, *trace.states[-2:])
+                return explain(trace.model, checked.declared, *trace.states[-2:])
     except ValueError:
         pass
     raise ReplayError(len(trace), f"the trace ends here without violating `{name}`")
 
 
 def _check_witness(trace: Trace, name: str) -> str:
-    item = _find_property(trace, name, False)
+    checked = _find_property(trace, name, False)
     fails = bool(trace.steps) and trace.steps[-1].failure is not None
-    if fails or not is_hit_in_state(trace.model, item, trace.states[-1]):
+    if fails or not is_hit_in_state(trace.model, checked, trace.states[-1]):
         raise ReplayError(len(trace), f"the trace ends here without reaching `{name}`")
     return name

@@ -350,7 +350,7 @@ class _PartReader:
             None if part.process is None else self.name(part.process),
             part.name,
             (
-                *(self.value(value, of) for value, of in zip(given, types, strict=True)),
+                *(self.value(value, type_) for value, type_ in zip(given, types, strict=True)),
                 *(self.names[str(argument)] for argument in chosen),
             ),
             None if part.message is None else self.packet(part.message),
@@ -400,7 +400,7 @@ class _PartReader:
             raise TraceError(f"the spec has no message `{part.message}`")
         names = [name for name, _ in message.parameters]
         given = _get_entries(part.arguments, names, f"the arguments of `{part.message}`")
-        arguments = (self.value(value, of) for value, (_, of) in zip(given, message.parameters, strict=True))
+        arguments = (self.value(value, type_) for value, (_, type_) in zip(given, message.parameters, strict=True))
         return Packet(part.message, self.name(part.sender), self.name(part.receiver), tuple(arguments))
 
     def sides(self, cut_off: list[str]) -> tuple[tuple[bool, ...], ...]:
@@ -420,9 +420,9 @@ class _PartReader:
             raise TraceError(f"unknown process `{text}`; expected one of: {', '.join(self.names)}")
         return self.names[text]
 
-    def value(self, value: Any, of: Type) -> Value:
-        """Parse a JSON value as type `of`. This is the inverse of `value_to_json`."""
-        match of:
+    def value(self, value: Any, type_: Type) -> Value:
+        """Parse a JSON value as type `type_`. This is the inverse of `value_to_json`."""
+        match type_:
             case OptionType(inner):
                 return None if value is None else self.value(value, inner)
             case BoolType() if isinstance(value, bool):
@@ -430,7 +430,7 @@ class _PartReader:
             case EnumType(values) if isinstance(value, str) and value in values:
                 return value
             case NatType() | IntType() | NumberType() if isinstance(value, int) and not isinstance(value, bool):
-                if in_range(value, of):
+                if in_range(value, type_):
                     return value
             case ProcessType(kind) if isinstance(value, str) and value in self.names:
                 if self.names[value].kind == kind:
@@ -446,5 +446,5 @@ class _PartReader:
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType() | MapType():
                 pass
             case _:
-                assert_never(of)
-        raise TraceError(f"{json.dumps(value)} is not a valid `{of}`")
+                assert_never(type_)
+        raise TraceError(f"{json.dumps(value)} is not a valid `{type_}`")

@@ -114,7 +114,7 @@ def _step_to_json(model: Model, successor: Successor) -> dict[str, Any]:
         "process": None if step.process is None else str(step.process),
         "name": step.name,
         "arguments": [
-            *(value_to_json(value, of) for value, of in zip(step.given, types, strict=True)),
+            *(value_to_json(value, type_) for value, type_ in zip(step.given, types, strict=True)),
             *map(str, step.chosen),
         ],
         "message": None if step.packet is None else _packet_to_json(model, step.packet),
@@ -176,7 +176,7 @@ def _packet_to_json(model: Model, packet: Packet) -> dict[str, Any]:
         "from": str(packet.sender),
         "to": str(packet.receiver),
         "arguments": {
-            name: value_to_json(value, of) for value, (name, of) in zip(packet.arguments, parameters, strict=True)
+            name: value_to_json(value, type_) for value, (name, type_) in zip(packet.arguments, parameters, strict=True)
         },
     }
 
@@ -189,13 +189,13 @@ def _list_cut_off(model: Model, sides: tuple[tuple[bool, ...], ...]) -> list[str
     return [str(name) for names, cut in split for name, off in zip(names, cut, strict=True) if off]
 
 
-def value_to_json(value: Value, of: Type) -> Any:
+def value_to_json(value: Value, type_: Type) -> Any:
     """Convert a spec value to JSON.
 
     A process becomes its name, a set becomes a sorted list, `none` becomes null, and a map becomes an object keyed
     by name.
     """
-    match of:
+    match type_:
         case OptionType(inner):
             return None if value is None else value_to_json(value, inner)
         case ProcessType(kind):
@@ -207,7 +207,7 @@ def value_to_json(value: Value, of: Type) -> Any:
         case BoolType() | EnumType() | NatType() | IntType() | NumberType():
             return value
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def input_types(model: Model, name: str) -> tuple[Type, ...]:

@@ -258,16 +258,16 @@ def start_scene(trace: Trace) -> StepDescription:
     )
     notes = tuple(_describe_leader_changes(model, all_down, trace.start))
     return StepDescription(
-        0,
-        StepKind.ACTION,
-        None,
-        trace.begins or (ARBITRARY if trace.arbitrary else "at the start"),
-        None,
-        None,
-        tuple(described),
-        tuple(sends),
-        notes,
-        _collect_standings(model, trace.start),
+        number=0,
+        kind=StepKind.ACTION,
+        actor=None,
+        title=trace.begins or (ARBITRARY if trace.arbitrary else "at the start"),
+        arrow=None,
+        sent_in=None,
+        changes=tuple(described),
+        sends=tuple(sends),
+        notes=notes,
+        standings=_collect_standings(model, trace.start),
     )
 
 

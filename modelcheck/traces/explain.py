@@ -319,8 +319,8 @@ def _format_binding(variable: ir.Local, scope: Scope) -> str:
 
 def _format_other_witnesses(others: list[str]) -> str:
     shown = "; ".join(others[:MAX_WITNESSES])
-    more = len(others) - MAX_WITNESSES
-    return f"likewise for {shown}" + (f"; and {more} more" if more > 0 else "")
+    omitted = len(others) - MAX_WITNESSES
+    return f"likewise for {shown}" + (f"; and {omitted} more" if omitted > 0 else "")
 
 
 @immutable

@@ -15,18 +15,18 @@ SHORTENING_SECONDS = 5.0
 """The time budget for shrinking a trace that did not come from a shortest-path search."""
 
 
-def is_hit(model: Model, item: CheckedProperty, state: State, successor: Successor) -> bool:
+def is_hit(model: Model, checked: CheckedProperty, state: State, successor: Successor) -> bool:
     """Return whether a step, or the state that it leads to, violates (or witnesses) a property."""
     if successor.failure is not None:
-        return item.name == FAILURE and item.declared is None
+        return checked.name == FAILURE and checked.declared is None
     if successor.state is None or successor.beyond is not None:
         return False
-    if item.in_step:
-        return is_hit_in_step(model, item, state, successor.state)
-    return is_hit_in_state(model, item, successor.state)
+    if checked.in_step:
+        return is_hit_in_step(model, checked, state, successor.state)
+    return is_hit_in_state(model, checked, successor.state)
 
 
-def shrink_trace(trace: Trace, item: CheckedProperty, seconds: float) -> Trace:
+def shrink_trace(trace: Trace, checked: CheckedProperty, seconds: float) -> Trace:
     """Remove as many steps as possible within `seconds`. Ctrl-C returns the shortest trace found so far."""
     deadline = time.monotonic() + seconds
     best = trace.steps
@@ -41,7 +41,7 @@ def shrink_trace(trace: Trace, item: CheckedProperty, seconds: float) -> Trace:
                     if number not in deleted
                 ]
                 replayed = _replay(
-                    trace.model, item, Trace(trace.model, trace.start, best).states[prefix_length], remaining
+                    trace.model, checked, Trace(trace.model, trace.start, best).states[prefix_length], remaining
                 )
                 if replayed is not None and prefix_length + len(replayed) < len(best):
                     best = (*best[:prefix_length], *replayed)
@@ -68,7 +68,9 @@ def _deletion_candidates(length: int, max_size: int) -> Iterator[Sequence[int]]:
     yield from combinations(range(length), 2)
 
 
-def _replay(model: Model, item: CheckedProperty, state: State, steps: Sequence[Step]) -> tuple[Successor, ...] | None:
+def _replay(
+    model: Model, checked: CheckedProperty, state: State, steps: Sequence[Step]
+) -> tuple[Successor, ...] | None:
     """Replay steps from `state`, skipping those that are no longer enabled.
 
     Return None unless the last step violates (or witnesses) the property.
@@ -83,7 +85,7 @@ def _replay(model: Model, item: CheckedProperty, state: State, steps: Sequence[S
         if successor.state is None:
             break
         before, state = state, successor.state
-    return tuple(taken) if taken and is_hit(model, item, before, taken[-1]) else None
+    return tuple(taken) if taken and is_hit(model, checked, before, taken[-1]) else None
 
 
 def _take_matching_step(model: Model, state: State, step: Step) -> Successor | None:

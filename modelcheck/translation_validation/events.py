@@ -61,12 +61,12 @@ class Unknowns:
     def process(self, name: str, kind: str) -> Term:
         return self._declare(name, process_sort(kind))
 
-    def make_arbitrary(self, name: str, of: Type) -> Symbolic:
+    def make_arbitrary(self, name: str, type_: Type) -> Symbolic:
         """Return an arbitrary value of a type."""
-        sorts = self.setting.columns(of)
+        sorts = self.setting.columns(type_)
         parts = tuple(self._declare(f"{name}.{index}", sort) for index, sort in enumerate(sorts))
-        value = from_columns(self.setting, parts, of)
-        self.hypotheses += _in_range(self.setting, value, of)
+        value = from_columns(self.setting, parts, type_)
+        self.hypotheses += _in_range(self.setting, value, type_)
         return value
 
     def _declare(self, name: str, sort: str) -> Term:
@@ -74,10 +74,10 @@ class Unknowns:
         return apply(name, sort)
 
 
-def _in_range(setting: Setting, value: Symbolic, of: Type) -> Iterator[Term]:
+def _in_range(setting: Setting, value: Symbolic, type_: Type) -> Iterator[Term]:
     """Yield a value's type invariants: numbers are in range, and an optional process has at most one member."""
-    yield encode_in_range(setting, value, of)
-    if isinstance(of, OptionType) and isinstance(value, Members):
+    yield encode_in_range(setting, value, type_)
+    if isinstance(type_, OptionType) and isinstance(value, Members):
         yield at_most_one(setting, value)
 
 
@@ -109,7 +109,7 @@ def _build_pre_state(setting: Setting, kind: str, source: Source, names: Names) 
     """Build an arbitrary pre-state of a process, in both the spec's and Python's representation."""
     declared = setting.kinds[kind]
     messages = {
-        python: (name, {names.parameters.get(p, p): of for p, of in setting.messages[name].parameters})
+        python: (name, {names.parameters.get(p, p): type_ for p, type_ in setting.messages[name].parameters})
         for python, name in names.classes.items()
     }
     types = {python: declared.variable(name).type for python, name in names.variables.items()}
@@ -124,20 +124,20 @@ def _build_pre_state(setting: Setting, kind: str, source: Source, names: Names) 
 def _delivery_case(both: PreState, message: Message) -> Case:
     unknown = Unknowns(both.module.setting)
     sender = unknown.process("sender", message.sender)
-    carried = [unknown.make_arbitrary(f"with-{name}", of) for name, of in message.parameters]
+    carried = [unknown.make_arbitrary(f"with-{name}", type_) for name, type_ in message.parameters]
     given = {
-        both.names.parameters.get(name, name): as_python(value, of)
-        for value, (name, of) in zip(carried, message.parameters, strict=True)
+        both.names.parameters.get(name, name): as_python(value, type_)
+        for value, (name, type_) in zip(carried, message.parameters, strict=True)
     }
-    said = MessageValue(message.name, given)
+    python_message = MessageValue(message.name, given)
     return _build_case(
         both,
         make_message_event(message.name),
         f"receives {message.name}",
-        "receive",
-        [sender, said],
-        [*carried, sender],
-        unknown,
+        function="receive",
+        given=[sender, python_message],
+        carried=[*carried, sender],
+        unknown=unknown,
     )
 
 
@@ -162,7 +162,7 @@ def _build_case(
     unknown: Unknowns | None = None,
 ) -> Case:
     """Build the case that compares the spec's step for an event with a call of the generated `function`."""
-    module, me = both.module, both.begun.me
+    module, me = both.module, both.spec_state.me
     meaning = execute_event(module.setting, module.kind, event, me, dict(enumerate(carried)))
     effects = Effects()
     result = call(module, function, [me, AllProcesses(), both.state, *given], effects)
@@ -173,12 +173,25 @@ def _build_case(
 def _case(both: PreState, event: str, goals: Sequence[Goal], unknown: Unknowns) -> Case:
     setting, kind = both.module.setting, both.module.kind
     unknown.process("me", kind)
-    variables = [(both.begun.values[variable.name], variable.type) for variable in setting.kinds[kind].variables]
-    hypotheses = [*(known for value, of in variables for known in _in_range(setting, value, of)), *unknown.hypotheses]
+    variables = [(both.spec_state.values[variable.name], variable.type) for variable in setting.kinds[kind].variables]
+    hypotheses = [
+        *(known for value, type_ in variables for known in _in_range(setting, value, type_)),
+        *unknown.hypotheses,
+    ]
     functions = tuple((name, (), sort) for name, sort in unknown.functions.items())
-    held = tuple(
+    assumptions = tuple(
         Goal(f"known-{number}", "known", hypothesis)
         for number, hypothesis in enumerate(hypotheses)
         if hypothesis is not TRUE
     )
-    return Case(event, Obligation("same", f"{kind}: {event}", held, None, tuple(goals), functions))
+    return Case(
+        event,
+        Obligation(
+            name="same",
+            title=f"{kind}: {event}",
+            hypotheses=assumptions,
+            unit=None,
+            goals=tuple(goals),
+            functions=functions,
+        ),
+    )

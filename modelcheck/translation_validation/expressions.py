@@ -146,9 +146,9 @@ class Evaluation(ABC):
         result: list[logic.Term] = []
         for operand in operands:
             path = logic.conjunction(result if is_and else map(logic.negation, result))
-            held = self.on(path, lambda operand=operand: self.evaluate_condition(operand))  # type: ignore[misc]
-            assert isinstance(held, logic.Term)
-            result.append(held)
+            condition = self.on(path, lambda operand=operand: self.evaluate_condition(operand))  # type: ignore[misc]
+            assert isinstance(condition, logic.Term)
+            result.append(condition)
         return logic.conjunction(result) if is_and else logic.disjunction(result)
 
     # Calls
@@ -214,7 +214,7 @@ class Evaluation(ABC):
     ) -> Value:
         """Evaluate a method call on `Now`, which either has an effect or ends the step."""
         values = [self.evaluate(argument) for argument in given]
-        if keywords or thing.of != "Now":
+        if keywords or thing.class_name != "Now":
             raise UnsupportedSourceError(f"a call of `{method}`", node)
         if method != "done" or values:
             self.live = self.effects.apply_method(self.setting, thing, method, values, self.live, node)
@@ -246,7 +246,7 @@ class Evaluation(ABC):
                 return self._build_state(declared, keywords, node)
             case "Step", [state, ast.Call(ast.Name("tuple"), [ast.Attribute(ast.Name("self"), "effects")], [])], []:
                 self.is_imported(name, node)
-                if not isinstance(own := self.locals.get("self"), ObjectValue) or own.of != "Now":
+                if not isinstance(own := self.locals.get("self"), ObjectValue) or own.class_name != "Now":
                     raise UnsupportedSourceError("effects outside a step", node)
                 return ObjectValue(name, {"state": self.evaluate(state)})
             case _:
@@ -264,12 +264,12 @@ class Evaluation(ABC):
         }
         if missing := set(fields) - {*arguments, *defaults}:
             raise UnsupportedSourceError(f"a state without `{min(missing)}`", node)
-        held = {**defaults, **arguments}
+        field_values = {**defaults, **arguments}
         return ObjectValue(
             "State",
             {
                 name: coerce_to_type(self.setting, value, types[name], node) if name in types else value
-                for name, value in held.items()
+                for name, value in field_values.items()
             },
         )
 
@@ -284,21 +284,21 @@ class Evaluation(ABC):
             case [ast.GeneratorExp(ast.Name(name), [ast.comprehension(ast.Name(target), domain, conditions, 0)])]:
                 if name != target:
                     raise UnsupportedSourceError("a set comprehension that transforms its elements", node)
-                some = require_frozen_set(self.evaluate(domain), node)
-                held = {
+                members = require_frozen_set(self.evaluate(domain), node)
+                membership = {
                     process: logic.conjunction(
-                        (some.has(process), *(self._evaluate_for(target, process, c) for c in conditions))
+                        (members.has(process), *(self._evaluate_for(target, process, c) for c in conditions))
                     )
-                    for process in everyone_of(self.setting, some.kind)
+                    for process in everyone_of(self.setting, members.kind)
                 }
 
                 def has(process: logic.Term) -> logic.Term:
                     result = logic.FALSE
-                    for candidate, inside in held.items():
+                    for candidate, inside in membership.items():
                         result = logic.choice(logic.equal(process, candidate), inside, result)
                     return result
 
-                return Members(some.kind, has)
+                return Members(members.kind, has)
             case _:
                 raise UnsupportedSourceError("a set", node)
 
@@ -315,9 +315,9 @@ class Evaluation(ABC):
     def _evaluate_quantifier(self, every: bool, given: ast.expr, node: ast.AST) -> logic.Term:
         match given:
             case ast.GeneratorExp(body, [ast.comprehension(ast.Name(target), domain, [], 0)]):
-                some = require_frozen_set(self.evaluate(domain), node)
-                everyone = everyone_of(self.setting, some.kind)
-                parts = [(some.has(process), self._evaluate_for(target, process, body)) for process in everyone]
+                members = require_frozen_set(self.evaluate(domain), node)
+                everyone = everyone_of(self.setting, members.kind)
+                parts = [(members.has(process), self._evaluate_for(target, process, body)) for process in everyone]
                 if every:
                     return logic.conjunction(logic.implication(inside, held) for inside, held in parts)
                 return logic.disjunction(logic.conjunction(part) for part in parts)
@@ -328,20 +328,20 @@ class Evaluation(ABC):
         """Evaluate `tuple(check(entry) for entry in map)`, which checks every entry of a map."""
         match given:
             case ast.GeneratorExp(ast.Call(), [ast.comprehension(ast.Name(target), domain, [], 0)]):
-                held = self.evaluate(domain)
-                if not isinstance(held, Entries):
+                source = self.evaluate(domain)
+                if not isinstance(source, Entries):
                     raise UnsupportedSourceError("a map", node)
                 kept: dict[logic.Term, Symbolic] = {}
                 before = self.locals
                 sent = len(self.effects.sent)
-                for process in self.setting.processes[held.key]:
-                    self.locals = {**before, target: held.at(process)}
+                for process in self.setting.processes[source.key]:
+                    self.locals = {**before, target: source.at(process)}
                     entry = self.evaluate(given.elt)
                     if not isinstance(entry, logic.Term | Members | Maybe | Entries) or len(self.effects.sent) != sent:
                         raise UnsupportedSourceError("the entries of a map", node)
                     kept[process] = entry
                 self.locals = before
-                return Entries(held.key, lambda key: _look_up(kept, key, node))
+                return Entries(source.key, lambda key: _look_up(kept, key, node))
             case _:
                 raise UnsupportedSourceError("a tuple", node)
 

@@ -54,11 +54,11 @@ from oneleader.spec.types import NAT, OptionType, ProcessType, SetType, Type, ki
 
 @immutable
 class PreState:
-    """An arbitrary pre-state of a process, as represented for the spec (`begun`) and for Python (`state`)."""
+    """An arbitrary pre-state of a process, as represented for the spec (`spec_state`) and for Python (`state`)."""
 
     module: Module
     names: Names
-    begun: HandlerState
+    spec_state: HandlerState
     state: ObjectValue
 
 
@@ -78,10 +78,10 @@ def build_step_goals(
             Goal("taken", "the enabling condition", implication(succeeds, negation(meaning.taken))),
         ]
     if isinstance(result, OptionalObject) and may_be_none:
-        taken, result = result.when, result.thing
+        taken, result = result.when, result.instance
     if (
         not isinstance(result, ObjectValue)
-        or result.of != "Step"
+        or result.class_name != "Step"
         or not effects.ended
         or not isinstance(state := result.attributes["state"], ObjectValue)
     ):
@@ -92,8 +92,8 @@ def build_step_goals(
         goals.append(Goal("taken", "the enabling condition", implication(succeeds, equal(taken, meaning.taken))))
         succeeds = conjunction((succeeds, meaning.taken))
     for python, name in both.names.variables.items():
-        value, of = state.attributes[python], setting.kinds[kind].variable(name).type
-        fitted = coerce_to_type(setting, value, of, ast.Pass())
+        value, type_ = state.attributes[python], setting.kinds[kind].variable(name).type
+        fitted = coerce_to_type(setting, value, type_, ast.Pass())
         goals.append(
             Goal(
                 f"variable-{name}",
@@ -118,7 +118,9 @@ def build_step_goals(
     return goals
 
 
-def _same_sent(module: Module, said: tuple[SendEffect, ...], done: list[SymbolicSend]) -> Iterator[tuple[str, Term]]:
+def _same_sent(
+    module: Module, spec_sends: tuple[SendEffect, ...], done: list[SymbolicSend]
+) -> Iterator[tuple[str, Term]]:
     """Yield, for each receiver, the condition that it is sent the same messages in the same order.
 
     The order of sends to different receivers is not compared, because no process can observe it: a step is atomic,
@@ -127,27 +129,27 @@ def _same_sent(module: Module, said: tuple[SendEffect, ...], done: list[Symbolic
     setting = module.setting
     for kind, everyone in setting.processes.items():
         for process in everyone:
-            wanted = [
+            expected = [
                 (to, send.message, send.carries(process))
-                for send in said
+                for send in spec_sends
                 if setting.messages[send.message].receiver == kind and (to := send.to(process)) is not FALSE
             ]
             sent = []
             for each in done:
                 if each.kind == kind and (to := conjunction((each.path, each.to.has(process)))) is not FALSE:
                     parameters = _get_parameters(module, each.message)
-                    carried = [(each.message.given[name], of) for name, of in parameters.items()]
+                    carried = [(each.message.arguments[name], of) for name, of in parameters.items()]
                     columned = tuple(c for value, of in carried for c in encode_columns(setting, value, of))  # type: ignore[arg-type]
                     sent.append((to, each.message.name, columned))
-            if wanted or sent:
-                yield repr(process), _same_order(wanted, sent)
+            if expected or sent:
+                yield repr(process), _same_order(expected, sent)
 
 
 GuardedMessage = tuple[Term, str, tuple[Term, ...]]
 """The condition under which a message is sent, its name and its arguments."""
 
 
-def _same_order(wanted: list[GuardedMessage], sent: list[GuardedMessage]) -> Term:
+def _same_order(expected: list[GuardedMessage], sent: list[GuardedMessage]) -> Term:
     """Return the condition that two lists of conditional sends produce the same sequence of messages."""
 
     def alike(one: GuardedMessage, other: GuardedMessage) -> Term:
@@ -155,13 +157,13 @@ def _same_order(wanted: list[GuardedMessage], sent: list[GuardedMessage]) -> Ter
             return FALSE
         return conjunction(equal(a, b) for a, b in zip(one[2], other[2], strict=True))
 
-    if [one[1] for one in wanted] == [one[1] for one in sent]:
-        pairs = zip(wanted, sent, strict=True)
+    if [one[1] for one in expected] == [one[1] for one in sent]:
+        pairs = zip(expected, sent, strict=True)
         return conjunction(conjunction((equal(a[0], b[0]), implication(a[0], alike(a, b)))) for a, b in pairs)
-    ranks, total = _count_preceding(wanted)
+    ranks, total = _count_preceding(expected)
     other_ranks, other_total = _count_preceding(sent)
     claims = [equal(total, other_total)]
-    for one, rank in zip(wanted, ranks, strict=True):
+    for one, rank in zip(expected, ranks, strict=True):
         for other, other_rank in zip(sent, other_ranks, strict=True):
             both = conjunction((one[0], other[0], equal(rank, other_rank)))
             claims.append(implication(both, alike(one, other)))
@@ -184,7 +186,7 @@ def _get_parameters(module: Module, message: MessageValue) -> Mapping[str, Type]
 
 def build_leader_goals(both: PreState) -> list[Goal]:
     """Return the goals that `leader` agrees with the spec on whether a process leads, and on its token."""
-    setting, kind, me = both.module.setting, both.module.kind, both.begun.me
+    setting, kind, me = both.module.setting, both.module.kind, both.spec_state.me
     effects = Effects()
     result = call(both.module, "leader", [me, AllProcesses(), both.state], effects)
     leader = setting.protocol.leader
@@ -193,7 +195,7 @@ def build_leader_goals(both: PreState) -> list[Goal]:
     holds, token = encode_leadership(setting, base_view(setting), me)
     fitted = coerce_to_type(setting, result, OptionType(NAT), ast.Pass())
     assert not isinstance(fitted, Term | Members)
-    given, value = fitted.given, fitted.value  # type: ignore[union-attr]
+    given, value = fitted.is_present, fitted.value  # type: ignore[union-attr]
     alike = conjunction((equal(given, holds), implication(holds, equal(value, token))))
     return [
         Goal("fails", "the condition for a runtime error", negation(effects.fails)),
@@ -209,12 +211,12 @@ def build_quorum_goals(both: PreState, some: Symbolic) -> list[Goal]:
     result = call(
         both.module, "is_quorum", [AllProcesses(), some, both.state] if own else [AllProcesses(), some], effects
     )
-    of = SetType(ProcessType(kind))
+    type_ = SetType(ProcessType(kind))
     quorum = next(
         (
             definition
             for definition in setting.protocol.definitions
-            if definition.name in ("quorum", f"quorum:{kind}") and [p.type for p in definition.parameters] == [of]
+            if definition.name in ("quorum", f"quorum:{kind}") and [p.type for p in definition.parameters] == [type_]
         ),
         None,
     )
@@ -240,12 +242,12 @@ def build_restart_goals(both: PreState) -> list[Goal]:
         effects = Effects()
         state = call(both.module, function, given, effects)
         goals.append(Goal(f"{function}-fails", "the condition for a runtime error", negation(effects.fails)))
-        if not isinstance(state, ObjectValue) or state.of != "State":
+        if not isinstance(state, ObjectValue) or state.class_name != "State":
             raise UnsupportedSourceError(f"the return value of `{function}`")
         for python, name in both.names.variables.items():
             variable = setting.kinds[kind].variable(name)
-            wanted = (
-                both.begun.values[name]
+            expected = (
+                both.spec_state.values[name]
                 if variable.survives(disk_loss=False) and not is_new
                 else make_founders_set(kind_of(variable.type))
                 if variable.founders
@@ -253,7 +255,7 @@ def build_restart_goals(both: PreState) -> list[Goal]:
             )
             fitted = coerce_to_type(setting, state.attributes[python], variable.type, ast.Pass())
             goals.append(
-                Goal(f"{function}-{name}", f"`{name}` in `{function}`", encode_equal_values(setting, wanted, fitted))
+                Goal(f"{function}-{name}", f"`{name}` in `{function}`", encode_equal_values(setting, expected, fitted))
             )
         timers = state.attributes["armed"]
         off = isinstance(timers, Members) and not timers.kind

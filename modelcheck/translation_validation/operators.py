@@ -45,8 +45,8 @@ PYTHONS = ("len", "min", "max")
 def evaluate_attribute(value: Value, attribute: str, node: ast.AST) -> Value:
     if isinstance(value, ObjectValue) and attribute in value.attributes:
         return value.attributes[attribute]
-    if isinstance(value, MessageValue) and attribute in value.given:
-        return value.given[attribute]
+    if isinstance(value, MessageValue) and attribute in value.arguments:
+        return value.arguments[attribute]
     raise UnsupportedSourceError(f"an attribute `{attribute}`", node)
 
 
@@ -54,8 +54,10 @@ def evaluate_subscript(setting: Setting, value: Value, index: Value, node: ast.A
     match value, index:
         case AllProcesses(), StringValue(kind) if kind in setting.processes:
             return Members(kind, lambda _: logic.TRUE)
-        case AllProcesses(), StringValue(word) if word == FOUNDERS and (of := find_founder_variables(setting.protocol)):
-            return make_founders_set(kind_of(of[0].type))
+        case AllProcesses(), StringValue(word) if word == FOUNDERS and (
+            founders := find_founder_variables(setting.protocol)
+        ):
+            return make_founders_set(kind_of(founders[0].type))
         case Entries(kind, at), logic.Term() as key if key.sort == process_sort(kind):
             return at(key)
         case _:
@@ -121,11 +123,11 @@ def evaluate_call(setting: Setting, name: str, given: Sequence[Value], node: ast
     """Return the result of a built-in or runtime function, and the condition under which it raises `Impossible`."""
     given = [operand if isinstance(operand, Members) else resolve_count(setting, operand) for operand in given]
     match name, given:
-        case "len", [Members() as some]:
-            return _count_members(setting, require_frozen_set(some, node)), logic.FALSE
-        case "min" | "max", [logic.Term(sort="number") as one, logic.Term(sort="number") as other]:
+        case "len", [Members() as members]:
+            return _count_members(setting, require_frozen_set(members, node)), logic.FALSE
+        case "min" | "max", [logic.Term(sort="number") as term, logic.Term(sort="number") as other]:
             return logic.choice(
-                logic.at_most(one, other) if name == "min" else logic.at_most(other, one), one, other
+                logic.at_most(term, other) if name == "min" else logic.at_most(other, term), term, other
             ), logic.FALSE
         case "natural", [logic.Term(sort="number") as value]:
             return value, logic.less(value, logic.number(0))
@@ -148,13 +150,13 @@ def evaluate_call(setting: Setting, name: str, given: Sequence[Value], node: ast
             raise UnsupportedSourceError(f"a call of `{name}`", node)
 
 
-def _count_members(setting: Setting, some: Members) -> Value:
-    everyone = everyone_of(setting, some.kind)
-    if some.kind and all(some.has(one) is logic.TRUE for one in everyone):
-        return ProcessCount(some.kind)
+def _count_members(setting: Setting, members: Members) -> Value:
+    everyone = everyone_of(setting, members.kind)
+    if members.kind and all(members.has(term) is logic.TRUE for term in everyone):
+        return ProcessCount(members.kind)
     total = logic.number(0)
-    for one in everyone:
-        total = logic.arithmetic("+", total, logic.choice(some.has(one), logic.number(1), logic.number(0)))
+    for term in everyone:
+        total = logic.arithmetic("+", total, logic.choice(members.has(term), logic.number(1), logic.number(0)))
     return total
 
 

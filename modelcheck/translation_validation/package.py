@@ -42,12 +42,12 @@ def check_package(
     parameters = [name for message in protocol.messages for name, _ in message.parameters]
     for kind in protocol.kinds:
         given = names[kind.name]
-        for what, called, wanted in (
+        for what, called, expected in (
             ("variables", [*given.variables.values()], [variable.name for variable in kind.variables]),
             ("messages", [*given.classes.values()], [message.name for message in protocol.messages]),
             ("parameters", [*given.parameters], parameters),
         ):
-            if sorted(called) != sorted(set(wanted)):
+            if sorted(called) != sorted(set(expected)):
                 yield f"the {what} of {kind.name} do not have exactly one name each"
         functions = [*given.inputs.values(), *given.actions.values()]
         for what, python in (("functions", functions), ("parameters", [*given.parameters.values()])):
@@ -83,19 +83,19 @@ def _strip_docstring(body: list[ast.stmt]) -> list[ast.stmt]:
 
 def _is_main(text: str, modules: Mapping[str, str], runtime: str) -> bool:
     """Return whether `__main__.py` runs the protocol's processes and does nothing else."""
-    wanted = f"""
+    expected = f"""
 def run() -> int:
     return main({_format_processes(modules)})
 
 if __name__ == "__main__":
     sys.exit(run())
 """
-    return _is_module(text, [":sys:", f"{runtime}.main:main:", *(f".:{name}:" for name in modules.values())], wanted)
+    return _is_module(text, [":sys:", f"{runtime}.main:main:", *(f".:{name}:" for name in modules.values())], expected)
 
 
 def _is_init(text: str, modules: Mapping[str, str], runtime: str) -> bool:
     """Return whether `__init__.py` exports the runtime's API for the protocol's processes and does nothing else."""
-    wanted = f"""
+    expected = f"""
 __all__ = ["AsyncElection", "ConfigError", "Election", "Leading", "Node", "NodeFailedError", "Term"]
 _PROCESSES: dict[str, Process[Any, Any]] = {_format_processes(modules)}
 
@@ -106,26 +106,26 @@ class Election(BaseElection):
     processes = _PROCESSES
 """
     imports = [f"{runtime}.{module}:{name}:" for module, listed in INIT_IMPORTS.items() for name in listed]
-    return _is_module(text, ["typing:Any:", *imports, *(f".:{name}:" for name in modules.values())], wanted)
+    return _is_module(text, ["typing:Any:", *imports, *(f".:{name}:" for name in modules.values())], expected)
 
 
 def _format_processes(modules: Mapping[str, str]) -> str:
     return "{" + ", ".join(f"{kind!r}: {module}.PROCESS" for kind, module in modules.items()) + "}"
 
 
-def _is_module(text: str, expected_imports: list[str], wanted: str) -> bool:
-    """Return whether a module consists of the imports, each as `MODULE:NAME:ALIAS`, and then the code `wanted`."""
+def _is_module(text: str, expected_imports: list[str], expected: str) -> bool:
+    """Return whether a module consists of the imports, each as `MODULE:NAME:ALIAS`, and then the code `expected`."""
     body = _parse_body(text) or []
     imports = [node for node in body if isinstance(node, ast.Import | ast.ImportFrom)]
     for definition in body:
         if isinstance(definition, ast.FunctionDef | ast.ClassDef):
             definition.body = _strip_docstring(definition.body)
     imported = sorted(
-        f"{'.' * getattr(node, 'level', 0)}{getattr(node, 'module', None) or ''}:{one.name}:{one.asname or ''}"
+        f"{'.' * getattr(node, 'level', 0)}{getattr(node, 'module', None) or ''}:{alias.name}:{alias.asname or ''}"
         for node in imports
-        for one in node.names
+        for alias in node.names
     )
-    return imported == sorted(expected_imports) and _dump(body[len(imports) :]) == _dump(ast.parse(wanted).body)
+    return imported == sorted(expected_imports) and _dump(body[len(imports) :]) == _dump(ast.parse(expected).body)
 
 
 def _dump(body: list[ast.stmt]) -> list[str]:

@@ -108,8 +108,8 @@ def _with_notes(statements: tuple[ir.Statement, ...], timers: Sequence[str]) -> 
 
 
 def handlers_of(protocol: Protocol, kind: str, event: ir.Event) -> list[ir.Handler]:
-    wanted = strip_bindings(event)
-    return [h for h in protocol.handlers if h.kind == kind and strip_bindings(h.event) == wanted]
+    expected = strip_bindings(event)
+    return [h for h in protocol.handlers if h.kind == kind and strip_bindings(h.event) == expected]
 
 
 def strip_bindings(event: ir.Event) -> ir.Event:

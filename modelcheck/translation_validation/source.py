@@ -86,12 +86,14 @@ def parse_module(text: str) -> Source:
                 classes[named(node.name, node)] = node
             case ast.ImportFrom(module="__future__", names=[ast.alias("annotations", None)], level=0):
                 annotated_as_text = True
-            case ast.ImportFrom(module=str(whence), level=level):
-                for one in node.names:
-                    imported[named(one.asname or one.name, node)] = f"{'.' * (level or 0)}{whence}.{one.name}"
+            case ast.ImportFrom(module=str(module_name), level=level):
+                for alias in node.names:
+                    imported[named(alias.asname or alias.name, node)] = (
+                        f"{'.' * (level or 0)}{module_name}.{alias.name}"
+                    )
             case ast.Import():
-                for one in node.names:
-                    imported[named(one.asname or one.name, node)] = one.name
+                for alias in node.names:
+                    imported[named(alias.asname or alias.name, node)] = alias.name
             case ast.AnnAssign(ast.Name(name), _, ast.expr() as value) | ast.Assign(
                 [ast.Name(name)], ast.expr() as value
             ):

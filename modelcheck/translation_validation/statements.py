@@ -79,7 +79,7 @@ class Frame(Evaluation):
                 ast.Call(ast.Attribute(ast.Call(ast.Name("super"), [], []), "__init__"), [me, ast.expr() as armed], [])
             ):
                 now = self._get_object("self", node)
-                if now.of != "Now" or now.attributes:
+                if now.class_name != "Now" or now.attributes:
                     raise UnsupportedSourceError("a step that begins twice", node)
                 now.attributes.update(me=self.evaluate(me), armed=self.evaluate(armed))
             case ast.Expr(value) | ast.Assign([ast.Name("_")], value):
@@ -125,14 +125,14 @@ class Frame(Evaluation):
         self.locals[name] = value
 
     def _assign(self, thing: ObjectValue, attribute: str, value: Value, node: ast.AST) -> None:
-        of = self.module.variables.get(attribute)
+        type_ = self.module.variables.get(attribute)
         old = thing.attributes.get(attribute)
         begins = attribute == "everyone" and old is None and isinstance(value, AllProcesses)
-        if thing.of != "Now" or "me" not in thing.attributes or (of is None and not begins):
+        if thing.class_name != "Now" or "me" not in thing.attributes or (type_ is None and not begins):
             raise UnsupportedSourceError(f"a change of `{attribute}`", node)
         self.effects.change(node)
-        if of is not None:
-            value = coerce_to_type(self.setting, value, of, node)
+        if type_ is not None:
+            value = coerce_to_type(self.setting, value, type_, node)
         thing.attributes[attribute] = value if old is None else select_value(self.setting, self.live, value, old, node)
 
     def _disarm(self, thing: ObjectValue, elements: Sequence[ast.expr], node: ast.AST) -> None:
@@ -140,7 +140,7 @@ class Frame(Evaluation):
         operation.
         """
         timers = thing.attributes.get("armed")
-        if not isinstance(timers, TimerSet) or thing.of != "Now":
+        if not isinstance(timers, TimerSet) or thing.class_name != "Now":
             raise UnsupportedSourceError("a change of timers", node)
         self.effects.change(node)
         armed = dict(timers.armed)
@@ -171,14 +171,14 @@ class Frame(Evaluation):
         self.live = disjunction((after, self.live))
 
     def _run_for(self, name: str, domain: ast.expr, body: Sequence[ast.stmt], node: ast.AST) -> None:
-        some = set_of(self.evaluate(domain), domain)
+        members = set_of(self.evaluate(domain), domain)
         if name in self.locals:
             raise UnsupportedSourceError(f"`{name}`, which the loop changes", node)
         if any(True for _ in _find_early_exits(body)):
             raise UnsupportedSourceError("a loop that is left early", node)
-        for process in everyone_of(self.setting, some.kind):
+        for process in everyone_of(self.setting, members.kind):
             before = self.live
-            self.live = conjunction((before, some.has(process)))
+            self.live = conjunction((before, members.has(process)))
             self._run_scoped({name: process}, lambda: self._run_body(body))
             self.live = before
 

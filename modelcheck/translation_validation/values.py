@@ -71,7 +71,7 @@ class MessageValue:
     """A message."""
 
     name: str
-    given: Mapping[str, Value]
+    arguments: Mapping[str, Value]
 
 
 @immutable
@@ -91,7 +91,7 @@ class ProcessOffset:
     """A process number plus a constant offset."""
 
     process: logic.Term
-    by: int
+    offset: int
 
 
 @immutable
@@ -99,14 +99,14 @@ class UniformMap:
     """A map that has the same value for every key."""
 
     kind: str
-    item: Value
+    entry: Value
 
 
 @dataclass
 class ObjectValue:
     """An object, given by its class name and its attributes."""
 
-    of: str
+    class_name: str
     attributes: dict[str, Value]
 
 
@@ -115,7 +115,7 @@ class OptionalObject:
     """An object if `when` holds, and `None` otherwise."""
 
     when: logic.Term
-    thing: ObjectValue
+    instance: ObjectValue
 
 
 Value = (
@@ -139,13 +139,13 @@ def is_process(term: logic.Term) -> bool:
     return term.sort.startswith("process/")
 
 
-def as_python(value: Symbolic, of: Type) -> Symbolic:
+def as_python(value: Symbolic, type_: Type) -> Symbolic:
     """Convert a spec value to its Python form, which distinguishes optional processes from sets."""
-    match of, value:
+    match type_, value:
         case OptionType(), Members(kind, has):
             return OptionalProcess(kind, has)
         case MapType(_, inner), Entries(kind, at):
-            return Entries(kind, lambda one: as_python(at(one), inner))
+            return Entries(kind, lambda term: as_python(at(term), inner))
         case _:
             return value
 
@@ -160,10 +160,10 @@ def offset_process(setting: Setting, process: logic.Term, by: int, kind: str) ->
 
 def combine_sets(operator: ast.operator, left: Members, right: Members, node: ast.AST) -> Members:
     def has(process: logic.Term) -> logic.Term:
-        one, other = left.has(process), right.has(process)
+        term, other = left.has(process), right.has(process)
         if isinstance(operator, ast.BitOr):
-            return logic.disjunction((one, other))
-        return logic.conjunction((one, other if isinstance(operator, ast.BitAnd) else logic.negation(other)))
+            return logic.disjunction((term, other))
+        return logic.conjunction((term, other if isinstance(operator, ast.BitAnd) else logic.negation(other)))
 
     return Members(_unify_kinds(left, right, node), has)
 
@@ -265,9 +265,9 @@ def are_equal(setting: Setting, left: Value, right: Value, node: ast.AST) -> log
             return logic.conjunction(are_equal(setting, at(p), other_at(p), node) for p in setting.processes[key])
         case _:
             # Compare two sets, either of which may be a literal instead of a `frozenset`.
-            some, others = set_of(left, node), set_of(right, node)
-            both = everyone_of(setting, _unify_kinds(some, others, node))
-            return logic.conjunction(logic.equal(some.has(member), others.has(member)) for member in both)
+            members, others = set_of(left, node), set_of(right, node)
+            both = everyone_of(setting, _unify_kinds(members, others, node))
+            return logic.conjunction(logic.equal(members.has(member), others.has(member)) for member in both)
 
 
 def _reject_types(node: ast.AST) -> logic.Term:
@@ -306,54 +306,58 @@ def to_optional(setting: Setting, value: Value, kind: str, node: ast.AST) -> Opt
     match value:
         case NoneValue():
             return OptionalProcess(kind, lambda _: logic.FALSE)
-        case OptionalProcess(of) if of == kind:
+        case OptionalProcess(type_) if type_ == kind:
             return value
         case logic.Term() as process if process.sort == process_sort(kind):
             return OptionalProcess(kind, lambda other: logic.equal(other, process))
         case ConditionalValue(when, yes, no):
-            one, other = to_optional(setting, yes, kind, node), to_optional(setting, no, kind, node)
-            return OptionalProcess(kind, lambda p: logic.choice(when, one.has(p), other.has(p)))
+            optional_process, other = to_optional(setting, yes, kind, node), to_optional(setting, no, kind, node)
+            return OptionalProcess(kind, lambda p: logic.choice(when, optional_process.has(p), other.has(p)))
         case _:
             raise UnsupportedSourceError(f"a value other than a {kind} or None", node)
 
 
-def coerce_to_type(setting: Setting, value: Value, of: Type, node: ast.AST) -> Symbolic:
-    """Convert a value to the Python form of the spec type `of`, or raise UnsupportedSourceError."""
-    match of, value:
+def coerce_to_type(setting: Setting, value: Value, type_: Type, node: ast.AST) -> Symbolic:
+    """Convert a value to the Python form of the spec type `type_`, or raise UnsupportedSourceError."""
+    match type_, value:
         case OptionType(ProcessType(kind)), _:
             return to_optional(setting, value, kind, node)
         case _, ConditionalValue(when, yes, no):
             return merge_values(
-                when, coerce_to_type(setting, yes, of, node), coerce_to_type(setting, no, of, node), node
+                when, coerce_to_type(setting, yes, type_, node), coerce_to_type(setting, no, type_, node), node
             )
         case OptionType(), NoneValue():
-            return from_constant(None, of)
+            return from_constant(None, type_)
         case OptionType(inner), Maybe(given, held):
             return Maybe(given, to_scalar(setting, held, inner, node))
         case OptionType(inner), _:
             return Maybe(logic.TRUE, to_scalar(setting, value, inner, node))
         case SetType(ProcessType(kind)), _:
-            some = require_frozen_set(value, node)
-            if some.kind not in (kind, ""):
-                raise UnsupportedSourceError(f"a set of {some.kind} where a set of {kind} is expected", node)
-            return Members(kind, some.has)
+            members = require_frozen_set(value, node)
+            if members.kind not in (kind, ""):
+                raise UnsupportedSourceError(f"a set of {members.kind} where a set of {kind} is expected", node)
+            return Members(kind, members.has)
         case MapType(key, inner), Entries(kind, at) if key.kind == kind:
-            return Entries(kind, lambda one: coerce_to_type(setting, at(one), inner, node))
+            return Entries(kind, lambda term: coerce_to_type(setting, at(term), inner, node))
         case MapType(key, inner), UniformMap(kind, item) if key.kind == kind:
             spread = coerce_to_type(setting, item, inner, node)
             return Entries(kind, lambda _: spread)
         case MapType(), _:
             raise UnsupportedSourceError("a value other than a map", node)
         case _:
-            return to_scalar(setting, value, of, node)
+            return to_scalar(setting, value, type_, node)
 
 
-def to_scalar(setting: Setting, value: Value, of: Type, node: ast.AST) -> logic.Term:
+def to_scalar(setting: Setting, value: Value, type_: Type, node: ast.AST) -> logic.Term:
     value = resolve_count(setting, value)
-    if isinstance(value, StringValue) and isinstance(of, EnumType):
-        return encode_enum_value(setting, value.text, enum_sort(of), node)
-    if not isinstance(value, logic.Term) or isinstance(of, SetType | MapType | OptionType) or value.sort != sort_of(of):
-        raise UnsupportedSourceError(f"a value other than a {of}", node)
+    if isinstance(value, StringValue) and isinstance(type_, EnumType):
+        return encode_enum_value(setting, value.text, enum_sort(type_), node)
+    if (
+        not isinstance(value, logic.Term)
+        or isinstance(type_, SetType | MapType | OptionType)
+        or value.sort != sort_of(type_)
+    ):
+        raise UnsupportedSourceError(f"a value other than a {type_}", node)
     return value
 
 
@@ -441,7 +445,7 @@ def merge_values(when: logic.Term, yes: Symbolic, no: Symbolic, node: ast.AST) -
         case Maybe(given, value), Maybe(other_given, other_value) if value.sort == other_value.sort:
             return Maybe(logic.choice(when, given, other_given), logic.choice(when, value, other_value))
         case Entries(key, at), Entries(other_key, other_at) if key == other_key:
-            return Entries(key, lambda one: merge_values(when, at(one), other_at(one), node))
+            return Entries(key, lambda term: merge_values(when, at(term), other_at(term), node))
         case logic.Term(), logic.Term() if yes.sort == no.sort:
             return logic.choice(when, yes, no)
         case _:

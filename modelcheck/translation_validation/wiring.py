@@ -42,8 +42,8 @@ def check_messages_module(protocol: Protocol, source: Source, names: Names) -> I
     yield from _check_constant(source.constants, "SPEC_NAMES", repr(spec_names(protocol)))
     yield from _check_constant(source.constants, "KINDS", repr(tuple(kind.name for kind in protocol.kinds)))
     listed = {message.name: by_name[message.name] for message in protocol.messages}
-    said = "{" + ", ".join(f"{name!r}: {python}" for name, python in listed.items()) + "}"
-    yield from _check_constant(source.constants, "MESSAGES", said)
+    table = "{" + ", ".join(f"{name!r}: {python}" for name, python in listed.items()) + "}"
+    yield from _check_constant(source.constants, "MESSAGES", table)
     yield from (f"class `{name}` is not a message" for name in set(source.classes) - set(by_name.values()))
     yield from (f"`{name}` is not a message" for name in source.functions)
     written = " | ".join(by_name[message.name] for message in protocol.messages) or "msgspec.Struct"
@@ -61,17 +61,17 @@ def check_messages_module(protocol: Protocol, source: Source, names: Names) -> I
             yield f"there is no class for {message.name}"
             continue
         keywords = {keyword.arg: ast.unparse(keyword.value) for keyword in declared.keywords}
-        wanted = {"frozen": "True", "tag": repr(message.name), "array_like": "True", "forbid_unknown_fields": "True"}
-        if [ast.unparse(base) for base in declared.bases] != ["msgspec.Struct"] or keywords != wanted:
+        expected = {"frozen": "True", "tag": repr(message.name), "array_like": "True", "forbid_unknown_fields": "True"}
+        if [ast.unparse(base) for base in declared.bases] != ["msgspec.Struct"] or keywords != expected:
             yield f"class `{declared.name}` is not declared as a message"
         fields = [(node.target.id, node.annotation) for node in declared.body if _is_field(node)]  # type: ignore[attr-defined]
-        parameters = [(names.parameters.get(name, name), of) for name, of in message.parameters]
+        parameters = [(names.parameters.get(name, name), type_) for name, type_ in message.parameters]
         if [name for name, _ in fields] != [name for name, _ in parameters] or any(fields_of(declared).values()):
             yield f"class `{declared.name}` does not have the parameters of {message.name}, in their order"
             continue
-        for (name, annotation), (_, of) in zip(fields, parameters, strict=True):
-            if ast.unparse(annotation) not in _annotations(of, source.constants):
-                yield f"`{declared.name}.{name}` is not a {of}"
+        for (name, annotation), (_, type_) in zip(fields, parameters, strict=True):
+            if ast.unparse(annotation) not in _annotations(type_, source.constants):
+                yield f"`{declared.name}.{name}` is not a {type_}"
 
 
 def _is_enumeration(value: ast.expr) -> bool:
@@ -107,13 +107,13 @@ def check_process_module(
         yield "there is no `PROCESS`"
         return
     actual = {keyword.arg or "**": ast.unparse(keyword.value) for keyword in described.keywords}
-    wanted = _build_description(protocol, kind, names)
-    wanted |= _describe_runtime_support(protocol, kind, names, described, wanted.get("confirmation"))
+    expected = _build_description(protocol, kind, names)
+    expected |= _describe_runtime_support(protocol, kind, names, described, expected.get("confirmation"))
     if PREDECESSORS in source.imported:
-        wanted["predecessor"] = f"{PREDECESSORS}[{kind.name!r}]"
-    for name in sorted({*actual, *wanted}):
-        if not _is_same_code(actual.get(name), wanted.get(name)):
-            yield f"`PROCESS` has {name}={actual.get(name)}, not {wanted.get(name)}"
+        expected["predecessor"] = f"{PREDECESSORS}[{kind.name!r}]"
+    for name in sorted({*actual, *expected}):
+        if not _is_same_code(actual.get(name), expected.get(name)):
+            yield f"`PROCESS` has {name}={actual.get(name)}, not {expected.get(name)}"
 
 
 def _describe_runtime_support(
@@ -146,10 +146,10 @@ def _check_fields(
             continue
         name = node.target.id
         written = ast.unparse(node.annotation)
-        wanted = {"frozenset[str]"}
+        expected = {"frozenset[str]"}
         if name in names.variables:
-            wanted = _annotations(kind.variable(names.variables[name]).type, messages.constants)
-        if written not in wanted:
+            expected = _annotations(kind.variable(names.variables[name]).type, messages.constants)
+        if written not in expected:
             yield f"`State.{name}` is declared as {written}"
         for part in ast.walk(node.annotation):
             if isinstance(part, ast.Name) and part.id in messages.constants and part.id not in source.imported:
@@ -185,7 +185,7 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
     python = {name: called for called, name in names.variables.items()}
     received = {message.name: message.sender for message in protocol.messages if message.receiver == kind.name}
     timers = ", ".join(f"{t.name!r}: Timer({t.name!r}, {t.low / 1000!r}, {t.high / 1000!r})" for t in kind.timers)
-    wanted = {
+    expected = {
         "protocol": "PROTOCOL",
         "kind": repr(kind.name),
         "spec_sha256": "SPEC_SHA256",
@@ -200,41 +200,41 @@ def _build_description(protocol: Protocol, kind: ProcessKind, names: Names) -> d
         ),
         "timers": f"{{{timers}}}",
     }
-    wanted |= {hook: hook for hook in ("initial", "restarted", "start", "receive", "timeout", "leader")}
+    expected |= {hook: hook for hook in ("initial", "restarted", "start", "receive", "timeout", "leader")}
     for variable in kind.variables:
         if variable.founders:
-            wanted.setdefault("founders", repr(python[variable.name]))
+            expected.setdefault("founders", repr(python[variable.name]))
     if given := ", ".join(f"{python[v.name]!r}: {_format_given(v)}" for v in kind.variables if v.given is not None):
-        wanted["given"] = f"{{{given}}}"
+        expected["given"] = f"{{{given}}}"
     leader = protocol.leader
     if leader is not None and leader.kind == kind.name and leader.confirmed_by is not None:
         confirmed = leader.confirmed_by
         own = "own_quorum=" if find_local_quorum(protocol) is not None else ""
-        wanted["confirmation"] = f"Confirmation({confirmed.message!r}, {confirmed.timer!r}, {own}is_quorum)"
+        expected["confirmation"] = f"Confirmation({confirmed.message!r}, {confirmed.timer!r}, {own}is_quorum)"
     if leader is not None and leader.kind == kind.name and leader.until is not None:
-        wanted["until"] = repr(leader.until)
+        expected["until"] = repr(leader.until)
         resets = (part for body in list_bodies(protocol, kind.name) for part in find_nodes(body, Reset))
         if counted := {reset.since for reset in resets if reset.timer == leader.until and reset.since is not None}:
-            wanted["counts_from"] = repr(tuple(sorted(counted)))
+            expected["counts_from"] = repr(tuple(sorted(counted)))
     if protocol.timed:
-        wanted["timed"] = "True"
+        expected["timed"] = "True"
     if any(
         fault.kind in (FaultKind.RESTART, FaultKind.CRASH) and fault.happens_to(kind.name) for fault in protocol.faults
     ):
-        wanted["restarts"] = "True"
+        expected["restarts"] = "True"
     if any(fault.kind is FaultKind.DISK_LOSS and fault.happens_to(kind.name) for fault in protocol.faults):
-        wanted["loses_disks"] = "True"
+        expected["loses_disks"] = "True"
     accepted = ", ".join(
         f"{event.name!r}: ({', '.join(_format_accepted_values(parameter.type) for parameter in event.parameters)},)"
         for event in (handler.event for handler in protocol.handlers if handler.kind == kind.name)
         if isinstance(event, OnInput) and event.parameters
     )
     if accepted:
-        wanted["arguments"] = f"{{{accepted}}}"
+        expected["arguments"] = f"{{{accepted}}}"
     for group, functions in (("inputs", names.inputs), ("actions", names.actions)):
         if functions:
-            wanted[group] = "{" + ", ".join(f"{said!r}: {called}" for said, called in functions.items()) + "}"
-    return wanted
+            expected[group] = "{" + ", ".join(f"{said!r}: {called}" for said, called in functions.items()) + "}"
+    return expected
 
 
 def _format_given(constant: Variable) -> str:
@@ -243,12 +243,12 @@ def _format_given(constant: Variable) -> str:
     return f"Given{values.removesuffix(')')} distinct={constant.given is GivenConstraint.DISTINCT})"
 
 
-def _format_accepted_values(of: types.Type) -> str:
+def _format_accepted_values(type_: types.Type) -> str:
     """Return the source text that lists the accepted values of an input's argument."""
     actual = []
-    if isinstance(of, types.OptionType):
-        actual, of = ["None"], of.of
-    match of:
+    if isinstance(type_, types.OptionType):
+        actual, type_ = ["None"], type_.of
+    match type_:
         case types.BoolType():
             actual.insert(0, "bool")
         case types.EnumType(values):
@@ -260,13 +260,13 @@ def _format_accepted_values(of: types.Type) -> str:
         case types.NatType() | types.NumberType() | types.SetType() | types.MapType():
             pass
         case _:
-            assert_never(of)
+            assert_never(type_)
     return f"({', '.join(actual)},)"
 
 
-def _get_process_type(of: types.Type) -> str | tuple[str, str | None] | None:
+def _get_process_type(type_: types.Type) -> str | tuple[str, str | None] | None:
     """Return the process type that a variable refers to. For a map, return those of its keys and its entries."""
-    match of:
+    match type_:
         case types.OptionType(inner):
             return _get_process_type(inner)
         case types.ProcessType(kind) | types.SetType(types.ProcessType(kind)):
@@ -284,17 +284,17 @@ def _get_process_type(of: types.Type) -> str | tuple[str, str | None] | None:
         ):
             return None
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def _is_same_code(one: str | None, other: str | None) -> bool:
     return one is not None and other is not None and ast.dump(ast.parse(one)) == ast.dump(ast.parse(other))
 
 
-def _check_constant(constants: Mapping[str, ast.expr], name: str, wanted: str) -> Iterator[str]:
+def _check_constant(constants: Mapping[str, ast.expr], name: str, expected: str) -> Iterator[str]:
     actual = constants.get(name)
-    if actual is None or not _is_same_code(ast.unparse(actual), wanted):
-        yield f"{name} is {ast.unparse(actual) if actual is not None else 'not there'}, not {wanted}"
+    if actual is None or not _is_same_code(ast.unparse(actual), expected):
+        yield f"{name} is {ast.unparse(actual) if actual is not None else 'not there'}, not {expected}"
 
 
 RUNTIME = {
@@ -331,14 +331,14 @@ def _is_field(node: ast.stmt) -> bool:
     return isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
 
 
-def _annotations(of: types.Type, constants: Mapping[str, ast.expr]) -> set[str]:
+def _annotations(type_: types.Type, constants: Mapping[str, ast.expr]) -> set[str]:
     """Return the accepted annotations for a type."""
-    match of:
+    match type_:
         case types.BoolType():
             return {"bool"}
         case types.EnumType(values):
-            wanted = f"Literal[{', '.join(map(repr, values))}]"
-            return {name for name, value in constants.items() if ast.unparse(value) == wanted}
+            expected = f"Literal[{', '.join(map(repr, values))}]"
+            return {name for name, value in constants.items() if ast.unparse(value) == expected}
         case types.OptionType(inner):
             return {f"{annotation} | None" for annotation in _annotations(inner, constants)}
         case types.SetType():
@@ -348,4 +348,4 @@ def _annotations(of: types.Type, constants: Mapping[str, ast.expr]) -> set[str]:
         case types.NatType() | types.IntType() | types.NumberType() | types.ProcessType():
             return {"int"}
         case _:
-            assert_never(of)
+            assert_never(type_)

@@ -20,37 +20,39 @@ TOO_MUCH = CheckedProperty("a reduced state represents too many states", is_viol
 """A pseudo-property, checked last, that signals an abandoned reduction. Only the search's other hits are then valid."""
 
 
-def emit_definitions(e: EmitContext) -> str:
+def emit_definitions(context: EmitContext) -> str:
     """Return the definitions that must precede `search.h`, because they declare per-thread state."""
-    layout = e.layout
+    layout = context.layout
     return (
-        f"#define MODEL_PARTIAL_ORDER\n#define PROCESSES {sum(e.model.sizes)}\n#define LOCAL_WORDS {_max_words(e)}\n"
+        f"#define MODEL_PARTIAL_ORDER\n#define PROCESSES {sum(context.model.sizes)}\n"
+        f"#define LOCAL_WORDS {_max_words(context)}\n"
         f"#define WORLD_AT {layout.offsets[-1]}\n#define WORLD_WORDS {layout.rows[-1].words}\n"
         + read_c_source("partial_order/thread_state.h")
     )
 
 
-def expand(e: EmitContext) -> str:
+def expand(context: EmitContext) -> str:
     """Return the C function `model_expand` and everything that it calls."""
-    layout = e.layout
-    kinds = len(e.model.sizes)
-    processes = [(index, number) for index, size in enumerate(e.model.sizes) for number in range(size)]
-    looks_at_steps = any(item.in_step and item.declared is not None for item in e.properties)
+    layout = context.layout
+    kinds = len(context.model.sizes)
+    processes = [(index, number) for index, size in enumerate(context.model.sizes) for number in range(size)]
+    looks_at_steps = any(checked.in_step and checked.declared is not None for checked in context.properties)
     files = ("follow", "check_properties", "cycles", "subsuming_paths", "expand")
     parts = "\n".join(read_c_source(f"partial_order/{name}.c") for name in files)
     masks = f"[{kinds}][LOCAL_WORDS]"
     cases = "\n".join(
-        f"    case {number}: return {is_found(e, item)};" for number, item in enumerate(e.properties[1:-1], 1)
+        f"    case {number}: return {is_found(context, checked)};"
+        for number, checked in enumerate(context.properties[1:-1], 1)
     )
     return f"""
 {_emit_lookup("KIND_OF", [index for index, _ in processes])}
 {_emit_lookup("WORDS_OF", [layout.rows[index].words for index, _ in processes])}
 {_emit_lookup("ROW_OF", [layout.offsets[index] + number * layout.rows[index].words for index, number in processes])}
 #define LOOKS_AT_STEPS {int(looks_at_steps)}
-#define LOOKS_AT_MESSAGES {int(bool(find_observed_messages(e)))}
-static const uint64_t sent_bits{masks} = {_emit_mask_table(e, _iter_block_masks(e, "sent_"))};
-static const uint64_t led_bits{masks} = {_emit_mask_table(e, _iter_block_masks(e, "led"))};
-static const uint64_t lasting_bits{masks} = {_emit_mask_table(e, _iter_lasting_masks(e))};
+#define LOOKS_AT_MESSAGES {int(bool(find_observed_messages(context)))}
+static const uint64_t sent_bits{masks} = {_emit_mask_table(context, _iter_block_masks(context, "sent_"))};
+static const uint64_t led_bits{masks} = {_emit_mask_table(context, _iter_block_masks(context, "led"))};
+static const uint64_t lasting_bits{masks} = {_emit_mask_table(context, _iter_lasting_masks(context))};
 
 /* A property is evaluated for each process in [`first`, `last`), or for no process, and on a step only if the step
  * changes something that it reads. It sees the `own` fields of that process and of `named` further processes. Of the
@@ -58,7 +60,7 @@ static const uint64_t lasting_bits{masks} = {_emit_mask_table(e, _iter_lasting_m
 static const struct sight {{
     uint32_t in_step, is_alone, named, first, last;
     uint64_t own{masks}, others{masks};
-}} sights[] = {{{", ".join(_emit_visibility(e, item) for item in e.properties)}}};
+}} sights[] = {{{", ".join(_emit_visibility(context, checked) for checked in context.properties)}}};
 
 static inline int is_found(uint32_t property, const uint64_t *from, const uint64_t *rows, int64_t me)
 {{
@@ -67,14 +69,14 @@ static inline int is_found(uint32_t property, const uint64_t *from, const uint64
     }}
     return 0;
 }}
-{emit_process_range_steps(e)}
-{emit_needed_by(layout, e.reductions.messages)}
+{emit_process_range_steps(context)}
+{emit_needed_by(layout, context.reductions.messages)}
 
 {parts}"""
 
 
-def _max_words(e: EmitContext) -> int:
-    return max(1, *(row.words for row in e.layout.rows[:-1]))
+def _max_words(context: EmitContext) -> int:
+    return max(1, *(row.words for row in context.layout.rows[:-1]))
 
 
 def _emit_lookup(name: str, values: list[int]) -> str:
@@ -93,41 +95,41 @@ Bits = Iterable[tuple[int, dict[int, int]]]
 """Pairs of a process type's index and masks by row word."""
 
 
-def _emit_mask_table(e: EmitContext, bits: Bits) -> str:
-    rows = [[0] * _max_words(e) for _ in e.model.sizes]
+def _emit_mask_table(context: EmitContext, bits: Bits) -> str:
+    rows = [[0] * _max_words(context) for _ in context.model.sizes]
     for index, masks in bits:
         for word, mask in masks.items():
             rows[index][word] |= mask
     return "{" + ", ".join("{" + ", ".join(f"UINT64_C({hex(mask)})" for mask in row) + "}" for row in rows) + "}"
 
 
-def _iter_block_masks(e: EmitContext, prefix: str) -> Iterator[tuple[int, dict[int, int]]]:
-    for index, row in enumerate(e.layout.rows[:-1]):
+def _iter_block_masks(context: EmitContext, prefix: str) -> Iterator[tuple[int, dict[int, int]]]:
+    for index, row in enumerate(context.layout.rows[:-1]):
         yield from ((index, block_masks(block)) for name, block in row.blocks.items() if name.startswith(prefix))
 
 
-def _iter_lasting_masks(e: EmitContext) -> Iterator[tuple[int, dict[int, int]]]:
+def _iter_lasting_masks(context: EmitContext) -> Iterator[tuple[int, dict[int, int]]]:
     """Yield the masks of the variables that are likely to change permanently. This heuristic affects only performance.
 
     They are the durable variables and `nat`s that no unbounded fault can reset.
     """
-    for index, kind in e.kinds():
-        forgets = find_state_losses([fault for fault in e.model.faults if fault.up_to is None], kind.name)
+    for index, kind in context.kinds():
+        forgets = find_state_losses([fault for fault in context.model.faults if fault.up_to is None], kind.name)
         for variable in kind.variables:
             is_lasting = variable.durable or (StateLoss.MEMORY not in forgets and isinstance(variable.type, NatType))
             if is_lasting and StateLoss.DISK not in forgets:
-                yield index, read_masks(e, kind.name, variable.name)
+                yield index, read_masks(context, kind.name, variable.name)
 
 
-def _emit_visibility(e: EmitContext, item: CheckedProperty) -> str:
-    sight = compute_read_set(e.model.protocol, item)
-    offsets = [0, *accumulate(e.model.sizes)]
-    index = None if sight.about is None else e.model.kind_index[sight.about]
+def _emit_visibility(context: EmitContext, checked: CheckedProperty) -> str:
+    sight = compute_read_set(context.model.protocol, checked)
+    offsets = [0, *accumulate(context.model.sizes)]
+    index = None if sight.about is None else context.model.kind_index[sight.about]
     first, last = (offsets[-1], offsets[-1] + 1) if index is None else offsets[index : index + 2]
 
     def read(places: Places) -> list[tuple[int, dict[int, int]]]:
-        return [(e.model.kind_index[kind], read_masks(e, kind, name)) for kind, name in places]
+        return [(context.model.kind_index[kind], read_masks(context, kind, name)) for kind, name in places]
 
     tables = read(sight.own), read(sight.others)
-    numbers = f"{int(item.in_step)}, {int(sight.is_alone)}, {sight.named}, {first}, {last}"
-    return f"\n    {{{numbers}, {', '.join(_emit_mask_table(e, bits) for bits in tables)}}}"
+    numbers = f"{int(checked.in_step)}, {int(sight.is_alone)}, {sight.named}, {first}, {last}"
+    return f"\n    {{{numbers}, {', '.join(_emit_mask_table(context, bits) for bits in tables)}}}"

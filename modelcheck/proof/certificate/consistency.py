@@ -66,14 +66,14 @@ def verify_report(folder: Path, claimed: CertificateContents) -> Iterator[str]:
 
 @immutable
 class Specs:
-    """The original spec, and the `whole` spec with the invariant.
+    """The original spec, and the `with_invariant` spec with the invariant.
 
-    Either is None if it is unreadable or invalid under the claimed network and faults. `wrong` gives the reasons.
+    Either is None if it is unreadable or invalid under the claimed network and faults. `problems` gives the reasons.
     """
 
     original: Protocol | None
-    whole: Protocol | None
-    wrong: tuple[str, ...]
+    with_invariant: Protocol | None
+    problems: tuple[str, ...]
 
 
 def load_certificate_specs(folder: Path, claimed: CertificateContents) -> Specs:
@@ -192,9 +192,9 @@ def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:
             yield f"{prefix}the certificate claims a proof for {size.size}, but lists unproved goals"
 
 
-def verify_only_invariants_added(original: str, whole: Protocol) -> Iterator[str]:
+def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Iterator[str]:
     """Check that the proof's spec is the original followed by nothing but invariants and their definitions."""
-    text = whole.source.text
+    text = with_invariant.source.text
     if text == original:
         return
     prefixes = [original.rstrip("\n") + f"\n\n{heading}\n" for heading in (INFERRED_HEADING, USER_CLAUSES_HEADING)]
@@ -205,16 +205,22 @@ def verify_only_invariants_added(original: str, whole: Protocol) -> Iterator[str
     # The added text must start a declaration in the first column, so that it cannot extend the last declaration.
     first = next((line for line in text[len(prefix) :].split("\n") if line.strip() and not line.startswith("#")), "")
     lines = prefix.count("\n")
-    added = [item for item in parse(whole.source).items if item.span.line > lines]
+    added = [item for item in parse(with_invariant.source).items if item.span.line > lines]
     if not first.startswith(("invariant ", "define ")) or not all(map(_is_invariant_or_definition, added)):
         yield "proof.elect adds more than invariants to spec.elect"
         return
     before = check(Source("spec.elect", original))[0]
-    kept = replace(whole, properties=tuple(item for item in whole.properties if item.span.line <= lines))
+    stripped = replace(
+        with_invariant, properties=tuple(item for item in with_invariant.properties if item.span.line <= lines)
+    )
     # A clause may bring in the built-in majority. Any other new definition of a quorum would change what is claimed.
-    defines_quorum = any(item.name.partition(":")[0] == QUORUM and item.span.line > lines for item in whole.definitions)
-    keeps_definitions = set(map(_renumber_locals, before.definitions)) <= set(map(_renumber_locals, whole.definitions))
-    if defines_quorum or not keeps_definitions or _comparison_key(before) != _comparison_key(kept):
+    defines_quorum = any(
+        item.name.partition(":")[0] == QUORUM and item.span.line > lines for item in with_invariant.definitions
+    )
+    keeps_definitions = set(map(_renumber_locals, before.definitions)) <= set(
+        map(_renumber_locals, with_invariant.definitions)
+    )
+    if defines_quorum or not keeps_definitions or _comparison_key(before) != _comparison_key(stripped):
         yield "proof.elect is not spec.elect with invariants added"
 
 
@@ -238,7 +244,15 @@ def _renumber_locals(declaration: object) -> object:
 def _comparison_key(protocol: Protocol) -> tuple[object, ...]:
     """Return a key for comparing protocols that omits definitions and the numbering of locals."""
     properties = [
-        (p.kind, p.name, p.description, p.about, p.without, p.span, *(show(e) for e in (p.expression, p.then) if e))
+        (
+            p.kind,
+            p.name,
+            p.description,
+            p.about,
+            p.without,
+            p.span,
+            *(show(expression) for expression in (p.expression, p.then) if expression),
+        )
         for p in protocol.properties
     ]
     parts = (protocol.name, protocol.description, protocol.types, protocol.kinds, protocol.messages)

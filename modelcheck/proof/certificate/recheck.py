@@ -144,16 +144,16 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     claimed = read_manifest(folder)
     solver = cvc5_version()
     specs = load_certificate_specs(folder, claimed)
-    wrong = [*verify_file_hashes(folder, claimed.manifest.files), *verify_report(folder, claimed), *specs.wrong]
+    wrong = [*verify_file_hashes(folder, claimed.manifest.files), *verify_report(folder, claimed), *specs.problems]
     checked: list[SizeCheckResult] = []
-    if specs.original is not None and specs.whole is not None:
-        wrong += verify_claims(claimed, specs.original, specs.whole, spec)
+    if specs.original is not None and specs.with_invariant is not None:
+        wrong += verify_claims(claimed, specs.original, specs.with_invariant, spec)
         for group, size in claimed.sizes if is_about(specs.original, spec) else ():
-            checked.append(check_size(folder, group, size, specs.whole, claimed.manifest, solving))
+            checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
             notify(checked[-1])
         has_recovery = claimed.manifest.recovery or any(path.startswith(RECOVERY) for path in claimed.manifest.files)
         if has_recovery and is_about(specs.original, spec):
-            checked.append(check_recovery(folder, claimed, specs.whole, solving))
+            checked.append(check_recovery(folder, claimed, specs.with_invariant, solving))
             notify(checked[-1])
         for result in (
             check_guarantees(folder, claimed.manifest, specs.original, solving)
@@ -163,8 +163,8 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
             checked.append(result)
             notify(result)
     wrong += [problem for result in checked for problem in result.wrong]
-    if specs.whole is not None:
-        wrong += verify_size_descriptions(claimed, specs.whole)
+    if specs.with_invariant is not None:
+        wrong += verify_size_descriptions(claimed, specs.with_invariant)
     declared = [] if specs.original is None else property_names(specs.original)
     claimed_names = {name for claim in _iter_claims(claimed) for name in claim.properties}
     recovery = tuple((proof.goal, proof.size) for proof in claimed.manifest.recovery)
@@ -179,15 +179,15 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         spec=specs.original,
         protocol=claimed.manifest.protocol,
         spec_sha256=claimed.manifest.spec_sha256,
-        proved=tuple(_describe_proved_sizes(claimed, specs.whole)),
-        assumptions=_describe_assumptions(claimed, specs.whole),
+        proved=tuple(_describe_proved_sizes(claimed, specs.with_invariant)),
+        assumptions=_describe_assumptions(claimed, specs.with_invariant),
         solver=solver,
         counted=_sum_counts(checked),
         wrong=tuple(wrong),
         open=tuple(problem for result in checked for problem in result.open),
         claims=tuple(_iter_claims(claimed)),
         left_open=()
-        if specs.original is None or specs.whole is None
+        if specs.original is None or specs.with_invariant is None
         else list_unclaimed_properties(specs.original, claimed),
         not_decided=tuple(name for name in declared if name not in claimed_names),
         made_by=claimed.manifest.made_by,

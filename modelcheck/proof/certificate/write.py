@@ -115,11 +115,13 @@ def iter_propositional_goals(
     for obligation in build_size_obligations(setting, clauses):
         for goal in obligation.goals:
             needed = uses.get(obligation.name, {}).get(goal.name)
-            held = tuple(held for held in obligation.hypotheses if needed is None or held.name in needed)
+            hypotheses = tuple(
+                hypotheses for hypotheses in obligation.hypotheses if needed is None or hypotheses.name in needed
+            )
             yield PropositionalGoal(
                 f"{obligation.name}.{goal.name}",
                 f"{obligation.title}: {goal.name}",
-                replace(obligation, hypotheses=held, goals=(goal,)),
+                replace(obligation, hypotheses=hypotheses, goals=(goal,)),
             )
 
 

@@ -136,7 +136,9 @@ def _step(setting: Setting, step_property: Property) -> StepClaim:
 
     def holds(before: View, after: View) -> Term:
         def holds_for(process: Term | None) -> Term:
-            return encode_condition(step_property.expression, Scope(setting, before, process, {}, None, after))
+            return encode_condition(
+                step_property.expression, Scope(setting, before, process, locals={}, own=None, after=after)
+            )
 
         if step_property.about is None:
             return holds_for(None)
@@ -337,17 +339,19 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
         for variable in kind.variables:
             name = f"{kind.name}.{variable.name}"
 
-            def of_variable(view: View, kind: str = kind.name, name: str = name, of: Type = variable.type) -> Term:
+            def of_variable(view: View, kind: str = kind.name, name: str = name, type_: Type = variable.type) -> Term:
                 return setting.every(
-                    kind, lambda p: _encode_well_formed(setting, read_variable(setting, view, name, of, (p,)), of)
+                    kind, lambda p: _encode_well_formed(setting, read_variable(setting, view, name, type_, (p,)), type_)
                 )
 
             yield Claim(f"type_of_{kind.name}_{variable.name}", f"{name} is a value of `{variable.type}`", of_variable)
             if variable.given is GivenConstraint.DISTINCT:
 
-                def are_distinct(view: View, kind: str = kind.name, name: str = name, of: Type = variable.type) -> Term:
+                def are_distinct(
+                    view: View, kind: str = kind.name, name: str = name, type_: Type = variable.type
+                ) -> Term:
                     def value_at(p: Term) -> Term:
-                        return as_term(read_variable(setting, view, name, of, (p,)))
+                        return as_term(read_variable(setting, view, name, type_, (p,)))
 
                     def differ(p: Term, q: Term) -> Term:
                         return disjunction((equal(p, q), negation(equal(value_at(p), value_at(q)))))
@@ -436,21 +440,21 @@ def _encode_in_range(setting: Setting, value: Term, low: int, high: int | None) 
     return above if high is None else conjunction((above, at_most(value, number(high, value.sort))))
 
 
-def _encode_well_formed(setting: Setting, value: Symbolic, of: Type) -> Term:
-    match of, value:
+def _encode_well_formed(setting: Setting, value: Symbolic, type_: Type) -> Term:
+    match type_, value:
         case OptionType(ProcessType()), Members():
             return at_most_one(setting, value)
         case MapType(key, inner), Entries(_, at):
             return setting.every(key.kind, lambda p: _encode_well_formed(setting, at(p), inner))
-        case _ if find_numeric_type(of):
-            return encode_in_range(setting, value, of)
+        case _ if find_numeric_type(type_):
+            return encode_in_range(setting, value, type_)
         case _:
             return TRUE
 
 
 def _encode_message_types(setting: Setting, view: View, name: str) -> Term:
     message = setting.messages[name]
-    parameters = tuple(Local(-1 - i, parameter, of) for i, (parameter, of) in enumerate(message.parameters))
+    parameters = tuple(Local(-1 - i, parameter, type_) for i, (parameter, type_) in enumerate(message.parameters))
 
     def well_formed(_: tuple[Term, ...], scope: Scope) -> Term:
         return conjunction(_encode_well_formed(setting, scope.locals[p.identity], p.type) for p in parameters)
@@ -461,7 +465,7 @@ def _encode_message_types(setting: Setting, view: View, name: str) -> Term:
         lambda sender: setting.every(
             message.receiver,
             lambda receiver: quantify_over_messages(
-                setting, name, parameters, sender, receiver, True, empty, well_formed
+                setting, name, parameters, sender, receiver, universal=True, scope=empty, body=well_formed
             ),
             "receiver",
         ),

@@ -82,8 +82,8 @@ def _may_stay_paused(before: IntermediateState, pause: PauseClock, process: logi
 
 def _advance_pause(before: IntermediateState, pause: PauseClock, process: logic.Term) -> logic.Term:
     duration = before.view(f"{pause.kind}.{pause.lasted}", (process,))
-    more = logic.arithmetic("+", duration, logic.number(1, duration.sort))
-    return logic.choice(is_paused(before, pause.kind, process), more, duration)
+    incremented = logic.arithmetic("+", duration, logic.number(1, duration.sort))
+    return logic.choice(is_paused(before, pause.kind, process), incremented, duration)
 
 
 def _may_wait(before: IntermediateState, clock: TimerClock, process: logic.Term) -> logic.Term:
@@ -107,7 +107,7 @@ def _may_stay_in_flight(before: IntermediateState, message: Message, delay: int)
     def holds_on_link(sender: logic.Term, receiver: logic.Term) -> logic.Term:
         position = (fresh_variable("k", logic.POSITION),)
         arguments = tuple(
-            fresh_variable("x", sort) for _, of in message.parameters[:-1] for sort in setting.columns(of)
+            fresh_variable("x", sort) for _, type_ in message.parameters[:-1] for sort in setting.columns(type_)
         )
         sent = before.view(f"sent/{message.name}", (sender, receiver, *position, *arguments, logic.number(delay)))
         is_blocked = logic.negation(may_receive(before, message, sender, receiver))

@@ -42,9 +42,9 @@ def raw_to_term(setting: Setting, raw: Raw, sort: str) -> Term:
     return constant(f"value/{raw}", sort)
 
 
-def raw_default(of: Type) -> Raw:
+def raw_default(type_: Type) -> Raw:
     """Return the payload of an empty option, which matches `setting.default_term`."""
-    match of:
+    match type_:
         case BoolType():
             return False
         case EnumType(values):
@@ -52,7 +52,7 @@ def raw_default(of: Type) -> Raw:
         case NatType() | IntType() | NumberType() | ProcessType() | OptionType() | SetType() | MapType():
             return 0
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 # Encoding ------------------------------------------------------------------------------------------------------------
@@ -81,8 +81,8 @@ def state_to_cells(setting: Setting, state: State) -> dict[Cell, Raw]:
     return cells
 
 
-def _iter_cells(setting: Setting, name: str, of: Type, value: Value) -> Iterator[tuple[str, tuple[int, ...], Raw]]:
-    match of:
+def _iter_cells(setting: Setting, name: str, type_: Type, value: Value) -> Iterator[tuple[str, tuple[int, ...], Raw]]:
+    match type_:
         case MapType(_, inner):
             for key, entry in enumerate(value):
                 for symbol, keys, raw in _iter_cells(setting, name, inner, entry):
@@ -99,12 +99,12 @@ def _iter_cells(setting: Setting, name: str, of: Type, value: Value) -> Iterator
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
             yield name, (), value
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def value_to_columns(setting: Setting, value: Value, of: Type) -> tuple[Raw, ...]:
+def value_to_columns(setting: Setting, value: Value, type_: Type) -> tuple[Raw, ...]:
     """Flatten a value into the columns of a message."""
-    match of:
+    match type_:
         case SetType(ProcessType(kind)):
             return tuple(member in value for member in range(setting.model.size(kind)))
         case OptionType(ProcessType(kind)):
@@ -114,7 +114,7 @@ def value_to_columns(setting: Setting, value: Value, of: Type) -> tuple[Raw, ...
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
             return (value,)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 # Decoding ------------------------------------------------------------------------------------------------------------
@@ -132,7 +132,7 @@ def decode_state(setting: Setting, read: Read) -> State:
         if not any(map(any, sides)):
             sides = ()
     spent = tuple(int(read(spent_symbol(f), ())) if f in setting.counted else 0 for f in model.bounded_faults)
-    return State(processes, frozenset(), frozenset(), sides, spent, frozenset())
+    return State(processes, packets=frozenset(), links=frozenset(), sides=sides, spent=spent, led=frozenset())
 
 
 def _decode_process(setting: Setting, name: Name, read: Read) -> ProcessState:
@@ -145,8 +145,8 @@ def _decode_process(setting: Setting, name: Name, read: Read) -> ProcessState:
     )
 
 
-def _decode_value(setting: Setting, name: str, of: Type, at: tuple[int, ...], read: Read) -> Value:
-    match of:
+def _decode_value(setting: Setting, name: str, type_: Type, at: tuple[int, ...], read: Read) -> Value:
+    match type_:
         case MapType(key, inner):
             keys = range(setting.model.size(key.kind))
             return tuple(_decode_value(setting, name, inner, (*at, entry), read) for entry in keys)
@@ -159,19 +159,19 @@ def _decode_value(setting: Setting, name: str, of: Type, at: tuple[int, ...], re
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
             return read(name, at)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def decode_arguments(setting: Setting, message: str, columns: Sequence[Raw]) -> tuple[Value, ...]:
     """Decode the arguments of a message from its columns."""
     remaining = list(columns)
-    return tuple(pop_column_value(setting, of, remaining) for _, of in setting.messages[message].parameters)
+    return tuple(pop_column_value(setting, type_, remaining) for _, type_ in setting.messages[message].parameters)
 
 
-def pop_column_value(setting: Setting, of: Type, left: list[Raw]) -> Value:
+def pop_column_value(setting: Setting, type_: Type, left: list[Raw]) -> Value:
     """Decode one value, and remove its columns from the front of `left`."""
-    taken, left[:] = left[: len(setting.columns(of))], left[len(setting.columns(of)) :]
-    match of:
+    taken, left[:] = left[: len(setting.columns(type_))], left[len(setting.columns(type_)) :]
+    match type_:
         case SetType():
             return frozenset(member for member, is_member in enumerate(taken) if is_member)
         case OptionType(ProcessType()):
@@ -181,13 +181,13 @@ def pop_column_value(setting: Setting, of: Type, left: list[Raw]) -> Value:
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
             return taken[0]
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def process_number(of: Term) -> int:
+def process_number(term: Term) -> int:
     """Return the zero-based index of a process constant within its type."""
-    assert of.operator == "constant" and of.sort == process_sort(of.sort.removeprefix("process/"))
-    return int(of.name.rsplit(".", 1)[1]) - 1
+    assert term.operator == "constant" and term.sort == process_sort(term.sort.removeprefix("process/"))
+    return int(term.name.rsplit(".", 1)[1]) - 1
 
 
 # Evaluation ----------------------------------------------------------------------------------------------------------

@@ -45,7 +45,7 @@ def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[
         _require_satisfiable(setting, kind, definition)
     grows = _render_counting_query(setting, system, system, "(<= {a} {b})", "(not {other})")
     yield QuorumObligation(f"{prefix}-grow", f"every superset of a quorum of {kind}s is a quorum", grows)
-    exist = _render_counting_query(setting, system, system, "(= {a} {n})", "true", "(not {one})")
+    exist = _render_counting_query(setting, system, system, related="(= {a} {n})", wrong="true", first="(not {one})")
     yield QuorumObligation(f"{prefix}-exist", f"all {kind}s together are a quorum", exist)
     for group, (name, fixed) in enumerate(groups.groups.items(), 1):
         if _is_singleton_group(setting, kind, fixed):
@@ -53,14 +53,14 @@ def iter_quorum_obligations(setting: Setting, system: QuorumSystem) -> Iterator[
             yield QuorumObligation(f"one-{kind}-in-group-{group}", title, _render_singleton_query(setting, kind, fixed))
 
 
-def build_intersection_obligation(setting: Setting, one: QuorumSystem, other: QuorumSystem) -> QuorumObligation:
+def build_intersection_obligation(setting: Setting, system: QuorumSystem, other: QuorumSystem) -> QuorumObligation:
     """Return the obligation that quorums of two systems intersect. Raises UnprovableError."""
-    kind = one.kind
-    text = _render_counting_query(setting, one, other, "(<= (+ {a} {b}) {n})", "{other}")
-    if one == other and one.is_built_in:
+    kind = system.kind
+    text = _render_counting_query(setting, system, other, "(<= (+ {a} {b}) {n})", "{other}")
+    if system == other and system.is_built_in:
         title = f"any two quorums of any number of {kind}s have a {kind} in common"
         return QuorumObligation(f"quorums-of-{kind}-intersect", title, text)
-    names = one.definition.name, other.definition.name
+    names = system.definition.name, other.definition.name
     title = f"any {names[0]} and any {names[1]} of any number of {kind}s have a {kind} in common"
     return QuorumObligation(f"{names[0]}-meets-{names[1]}-of-{kind}", title, text)
 
@@ -72,24 +72,24 @@ def build_majority_obligation(setting: Setting, system: QuorumSystem) -> QuorumO
 
 
 def _render_counting_query(
-    setting: Setting, one: QuorumSystem, other: QuorumSystem, related: str, wrong: str, first: str = "{one}"
+    setting: Setting, system: QuorumSystem, other: QuorumSystem, related: str, wrong: str, first: str = "{one}"
 ) -> str:
     """Render a query about the sizes `a` and `b` of two sets among `n` processes.
 
     The sizes satisfy the template `related` overall, and inside and outside each group. The templates `first` and
-    `wrong` are asserted, where `{one}` says that `a` is a quorum of `one`, and `{other}` that `b` is one of `other`.
+    `wrong` are asserted, where `{one}` says that `a` is a quorum of `system`, and `{other}` that `b` is one of `other`.
     """
     groups: dict[str, Expression] = {}
     conditions = {
-        "one": CountTranslator(setting.protocol, one.definition, groups=groups).condition("a"),
+        "one": CountTranslator(setting.protocol, system.definition, groups=groups).condition("a"),
         "other": CountTranslator(setting.protocol, other.definition, groups=groups).condition("b"),
     }
-    lines = [f"; {item.definition.name}: {show(item.definition.body)}" for item in dict.fromkeys((one, other))]
+    lines = [f"; {item.definition.name}: {show(item.definition.body)}" for item in dict.fromkeys((system, other))]
     lines += ["(set-logic ALL)", *(f"(declare-const {item} Int)" for item in "nab"), "(assert (<= 1 n))"]
     parts = [("n", "a", "b")]
     for group, (name, fixed) in enumerate(groups.items(), 1):
         lines += [f"; among {name}", *(f"(declare-const {item}.{group} Int)" for item in "nab")]
-        if _is_singleton_group(setting, one.kind, fixed):
+        if _is_singleton_group(setting, system.kind, fixed):
             lines.append(f"(assert (= n.{group} 1))")
         parts += [
             (f"n.{group}", f"a.{group}", f"b.{group}"),

@@ -65,8 +65,8 @@ def encode_expression(expression: ir.Expression, scope: Scope) -> Symbolic:
     """Encode an expression as a symbolic value. Raises UnprovableError if the encoding does not support it."""
     setting = scope.setting
     match expression:
-        case ir.Constant(value, of):
-            return from_constant(value, of)
+        case ir.Constant(value, type_):
+            return from_constant(value, type_)
         case ir.Local():
             return scope.locals[expression.identity]
         case ir.Self():
@@ -110,30 +110,30 @@ def encode_expression(expression: ir.Expression, scope: Scope) -> Symbolic:
         case ir.Subset(left, right):
             smaller, larger = as_members(encode_expression(left, scope)), as_members(encode_expression(right, scope))
             return setting.each(smaller.kind, lambda p: logic.implication(smaller.has(p), larger.has(p)))
-        case ir.SetOf(elements, of):
+        case ir.SetOf(elements, type_):
             element_terms = [as_term(encode_expression(element, scope)) for element in elements]
-            return Members(of.of.kind, lambda p: logic.disjunction(logic.equal(p, first) for first in element_terms))
-        case ir.Everyone(of):
-            return Members(of.of.kind, lambda _: logic.TRUE)
-        case ir.Comprehension(variable, domain, predicate, of):
+            return Members(type_.of.kind, lambda p: logic.disjunction(logic.equal(p, first) for first in element_terms))
+        case ir.Everyone(type_):
+            return Members(type_.of.kind, lambda _: logic.TRUE)
+        case ir.Comprehension(variable, domain, predicate, type_):
             domain_set = as_members(encode_expression(domain, scope))
             return Members(
-                of.of.kind,
+                type_.of.kind,
                 lambda p: logic.conjunction((domain_set.has(p), encode_condition(predicate, scope.bind(variable, p)))),
             )
-        case ir.SetOperation(operator, left, right, of):
+        case ir.SetOperation(operator, left, right, type_):
             return _encode_set_operation(
-                operator, as_members(encode_expression(left, scope)), as_members(encode_expression(right, scope)), of
+                operator, as_members(encode_expression(left, scope)), as_members(encode_expression(right, scope)), type_
             )
         case ir.Size(of_set):
             return _encode_size(expression, as_members(encode_expression(of_set, scope)), setting)
         case ir.Quantification(quantifier, variable, domain, body):
             return _encode_quantifier(quantifier, variable, as_members(encode_expression(domain, scope)), body, scope)
-        case ir.Conditional(test, yes, no, of):
+        case ir.Conditional(test, yes, no, type_):
             return merge_values(
                 encode_condition(test, scope),
-                coerce_to_type(encode_expression(yes, scope), of),
-                coerce_to_type(encode_expression(no, scope), of),
+                coerce_to_type(encode_expression(yes, scope), type_),
+                coerce_to_type(encode_expression(no, scope), type_),
             )
         case ir.Neighbour():
             return _encode_neighbour(expression, as_term(encode_expression(expression.process, scope)), setting)
@@ -189,8 +189,8 @@ def _read(expression: ir.Read, scope: Scope) -> Symbolic:
         return scope.own[expression.variable]  # A handler reads only its own process.
     kind = kind_of(expression.process.type)
     name = f"{kind}.{expression.variable}"
-    of = scope.setting.kinds[kind].variable(expression.variable).type
-    return read_variable(scope.setting, scope.view, name, of, (_encode_process(expression.process, scope),))
+    type_ = scope.setting.kinds[kind].variable(expression.variable).type
+    return read_variable(scope.setting, scope.view, name, type_, (_encode_process(expression.process, scope),))
 
 
 def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
@@ -202,10 +202,10 @@ def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
     if expression.comparison in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
         lower, upper = upper, lower
     strict = expression.comparison in (ir.Comparison.LESS, ir.Comparison.GREATER)
-    of = expression.left.type
-    if isinstance(of, ProcessType):
+    type_ = expression.left.type
+    if isinstance(type_, ProcessType):
         precedes = scope.setting.precedes
-        return logic.negation(precedes(of.kind, upper, lower)) if strict else precedes(of.kind, lower, upper)
+        return logic.negation(precedes(type_.kind, upper, lower)) if strict else precedes(type_.kind, lower, upper)
     return logic.less(lower, upper) if strict else logic.at_most(lower, upper)
 
 
@@ -277,11 +277,11 @@ def _find_value_range(expression: ir.Expression, encoded: logic.Term, setting: S
         return None  # A computed value may exceed the range of its operands.
     if isinstance(expression, ir.Local) and expression.identity in setting.computed:
         return None
-    of = expression.type
-    return range(of.low, of.high + 1) if isinstance(of, IntType) and of.low >= 0 else None
+    type_ = expression.type
+    return range(type_.low, type_.high + 1) if isinstance(type_, IntType) and type_.low >= 0 else None
 
 
-def _encode_set_operation(operator: ir.SetOperator, left: Members, right: Members, of: SetType) -> Members:
+def _encode_set_operation(operator: ir.SetOperator, left: Members, right: Members, type_: SetType) -> Members:
     def has(process: logic.Term) -> logic.Term:
         in_left, in_right = left.has(process), right.has(process)
         match operator:
@@ -294,7 +294,7 @@ def _encode_set_operation(operator: ir.SetOperator, left: Members, right: Member
             case _:
                 assert_never(operator)
 
-    return Members(of.of.kind, has)
+    return Members(type_.of.kind, has)
 
 
 def _encode_size(expression: ir.Size, counted: Members, setting: Setting) -> logic.Term:
@@ -358,24 +358,26 @@ def _encode_call(expression: ir.Apply, scope: Scope) -> Symbolic:
     return encode_expression(definition.body, replace(scope, me=me, locals=bound))
 
 
-def encode_is_quorum(setting: Setting, of: Members) -> logic.Term:
-    """Return the formula that the set `of` is a quorum.
+def encode_is_quorum(setting: Setting, members: Members) -> logic.Term:
+    """Return the formula that the set `members` is a quorum.
 
     At a fixed size, this is a function of the membership bits. For any number of processes, it says that the set
     contains some quorum.
     """
-    if of.kind in setting.processes:
+    if members.kind in setting.processes:
         return logic.apply(
-            f"quorum/{of.kind}", logic.BOOL, *(of.has(process) for process in setting.processes[of.kind])
+            f"quorum/{members.kind}", logic.BOOL, *(members.has(process) for process in setting.processes[members.kind])
         )
-    return _contains_quorum(setting, of, of.kind)
+    return _contains_quorum(setting, members, members.kind)
 
 
-def _contains_quorum(setting: Setting, of: Members, system: str) -> logic.Term:
-    """Return the formula that the set `of` contains a quorum of `system`."""
+def _contains_quorum(setting: Setting, members: Members, system: str) -> logic.Term:
+    """Return the formula that the set `members` contains a quorum of `system`."""
     witness = fresh_variable("q", quorum_sort(system))
     within = setting.every(
-        of.kind, lambda p: logic.implication(logic.apply(f"member/{system}", logic.BOOL, p, witness), of.has(p)), "m"
+        members.kind,
+        lambda p: logic.implication(logic.apply(f"member/{system}", logic.BOOL, p, witness), members.has(p)),
+        "m",
     )
     return logic.exists((witness,), within)
 

@@ -79,7 +79,7 @@ class Grounder:
             count = 1 if symbol == "led" else 2 if symbol.startswith("sent/") else len(arguments)
             return self._ground(symbol, moment, part.sort, (), arguments[:count], arguments[count:])
         if symbol.startswith("chosen/"):
-            return self._ground(symbol, BEFORE, part.sort, (), arguments, ())
+            return self._ground(symbol, BEFORE, part.sort, done=(), left=arguments, rest=())
         if symbol.startswith("quorum/"):
             smallest = minimal_quorums(self.setting, symbol.removeprefix("quorum/"))
             return logic.disjunction(

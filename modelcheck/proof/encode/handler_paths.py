@@ -131,15 +131,15 @@ def _execute(statement: ir.Statement, run: HandlerState) -> HandlerState:
 
 
 def _assign(statement: ir.Assign, run: HandlerState) -> HandlerState:
-    of = run.setting.kinds[run.kind].variable(statement.variable).type
+    type_ = run.setting.kinds[run.kind].variable(statement.variable).type
     value = encode_expression(statement.value, run.scope())
-    stored: Type = of
-    if isinstance(of, MapType) and not isinstance(statement.value.type, MapType):
-        stored = of.value
+    stored: Type = type_
+    if isinstance(type_, MapType) and not isinstance(statement.value.type, MapType):
+        stored = type_.value
     value = coerce_to_type(value, stored)
     run = run.with_failure(logic.negation(encode_in_range(run.setting, value, stored)))
     value = convert_for_storage(run.setting, value, stored)
-    if isinstance(of, MapType) and stored is not of:
+    if isinstance(type_, MapType) and stored is not type_:
         value = _assign_map_entry(run.values[statement.variable], statement, value, run)
     return replace(run, values={**run.values, statement.variable: value})
 
@@ -191,11 +191,13 @@ def _send(
     setting, path = run.setting, run.path
     payload: list[logic.Term] = []
     has_receiver = setting.some(setting.messages[message].receiver, to)
-    for argument, (_, of) in zip(statement.arguments, setting.messages[message].parameters, strict=True):
-        value = coerce_to_type(encode_expression(argument, run.scope()), of)
+    for argument, (_, type_) in zip(statement.arguments, setting.messages[message].parameters, strict=True):
+        value = coerce_to_type(encode_expression(argument, run.scope()), type_)
         # A value that is sent to nobody cannot be out of range.
-        run = run.with_failure(logic.conjunction((has_receiver, logic.negation(encode_in_range(setting, value, of)))))
-        payload += encode_columns(setting, value, of)
+        run = run.with_failure(
+            logic.conjunction((has_receiver, logic.negation(encode_in_range(setting, value, type_))))
+        )
+        payload += encode_columns(setting, value, type_)
     sending = SendEffect(message, lambda p: logic.conjunction((path, to(p))), lambda _: tuple(payload))
     return replace(run, sent=(*run.sent, sending))
 

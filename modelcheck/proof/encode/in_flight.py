@@ -31,7 +31,9 @@ class InFlightMessage:
         parts = []
         for message in _list_link_messages(setting, self.message):
             earlier = fresh_variable("k", logic.POSITION)
-            arguments = tuple(fresh_variable("x", sort) for _, of in message.parameters for sort in setting.columns(of))
+            arguments = tuple(
+                fresh_variable("x", sort) for _, type_ in message.parameters for sort in setting.columns(type_)
+            )
             sent = before.view(f"sent/{message.name}", (self.sender, self.receiver, earlier, *arguments))
             behind = logic.implication(sent, logic.at_most(self.position[0], earlier))
             parts.append(quantify_with_expansion(setting, (earlier, *arguments), behind, True))
@@ -56,7 +58,7 @@ def make_in_flight_message(
     setting: Setting, message: Message, receiver: logic.Term, columns: tuple[str, ...]
 ) -> InFlightMessage:
     """Create an arbitrary message of one type. `columns` names the constants for its arguments."""
-    sorts = (sort for _, of in message.parameters for sort in setting.columns(of))
+    sorts = (sort for _, type_ in message.parameters for sort in setting.columns(type_))
     return InFlightMessage(
         message,
         logic.apply("sender", process_sort(message.sender)),

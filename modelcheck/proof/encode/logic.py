@@ -179,9 +179,13 @@ def arithmetic(sign: str, left: Term, right: Term) -> Term:
     return _intern(sign, (left, right), left.sort)
 
 
-def remainder(of: Term, by: int) -> Term:
-    """Return `of` modulo the positive constant `by`."""
-    return number(of.value % by, of.sort) if of.operator == "number" else _intern("mod", (of, number(by)), of.sort)
+def remainder(term: Term, by: int) -> Term:
+    """Return `term` modulo the positive constant `by`."""
+    return (
+        number(term.value % by, term.sort)
+        if term.operator == "number"
+        else _intern("mod", (term, number(by)), term.sort)
+    )
 
 
 def make_comprehension(sort: str, process: Term, inside: Term) -> Term:

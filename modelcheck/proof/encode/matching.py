@@ -64,7 +64,7 @@ class _Instantiator:
     """One round of instantiation. `witnesses` holds the Skolem constants by formula and variable, for all rounds."""
 
     setting: Setting
-    known: Known
+    applications: Known
     numbers: tuple[logic.Term, ...]
     witnesses: dict[tuple[logic.Term, logic.Term], logic.Term]
     _results: dict[tuple[logic.Term, bool], logic.Term] = field(default_factory=dict)
@@ -140,7 +140,7 @@ class _Instantiator:
         if guards:
             guard = max(guards, key=lambda term: len(set(bound) & set(term.arguments)))
             return logic.conjunction(
-                self._instantiate_match(bound, body, guard, term) for term in self.known.get(guard.name, ())
+                self._instantiate_match(bound, body, guard, term) for term in self.applications.get(guard.name, ())
             )
         first, *others = bound
         values = finite_values(self.setting, first.sort) or [term for term in self.numbers if term.sort == first.sort]

@@ -47,10 +47,10 @@ def close_difference_bounds(spoken_of: set[int], factors: set[int]) -> set[int]:
     """Close a set of difference bounds under negation and under division by `factors`."""
     bounds = spoken_of
     while True:
-        more = {limit // factor for limit in bounds for factor in factors} | {-limit - 1 for limit in bounds}
-        if more <= bounds:
+        derived = {limit // factor for limit in bounds for factor in factors} | {-limit - 1 for limit in bounds}
+        if derived <= bounds:
             return bounds
-        bounds = bounds | more
+        bounds = bounds | derived
 
 
 def are_comparable(left: Term | None, right: Term | None) -> bool:

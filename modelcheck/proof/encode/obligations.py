@@ -96,9 +96,9 @@ class Invariant:
 
 def build_invariant(setting: Setting, names: Iterable[str]) -> Invariant:
     """Build an invariant from the named properties and the well-formedness conditions."""
-    wanted = set(names)
+    selected = set(names)
     history = make_history_claim(setting)
-    clauses = tuple(claim for claim in list_state_properties(setting) if claim.name in wanted)
+    clauses = tuple(claim for claim in list_state_properties(setting) if claim.name in selected)
     return Invariant((*list_well_formedness_claims(setting), *((history,) if history is not None else ())), clauses)
 
 
@@ -160,12 +160,12 @@ def _iter_obligations(setting: Setting, invariant: Invariant) -> Iterator[Obliga
     before = base_view(setting)
     title = "the initial state satisfies the invariant"
     yield Obligation(
-        "initial",
-        title,
-        _make_goals(list_constant_claims(setting), before),
-        None,
-        initial_goals,
-        _declare_founders(setting),
+        name="initial",
+        title=title,
+        hypotheses=_make_goals(list_constant_claims(setting), before),
+        unit=None,
+        goals=initial_goals,
+        functions=_declare_founders(setting),
     )
     encoded = [_EncodedClaim(setting, claim) for claim in invariant.claims]
     hypotheses = tuple(claim.hypothesis for claim in encoded)

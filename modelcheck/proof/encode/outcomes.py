@@ -49,17 +49,19 @@ def encode_local_changes(run: HandlerState, before: View) -> Changes:
     initial = begin_handler(setting, before, run.kind, run.me)
     for declared in setting.kinds[run.kind].variables:
         value, old = run.values[declared.name], initial.values[declared.name]
-        name, of = f"{run.kind}.{declared.name}", declared.type
-        for part in setting.cells(name, of):
+        name, type_ = f"{run.kind}.{declared.name}", declared.type
+        for part in setting.cells(name, type_):
 
             def at(
                 arguments: tuple[Term, ...],
                 part: str = part.name,
                 new_and_old: tuple[Symbolic, Symbolic] = (value, old),
                 name: str = name,
-                of: Type = of,
+                type_: Type = type_,
             ) -> Term:
-                new_cell, old_cell = (extract_cell(symbolic, of, name, part, arguments[1:]) for symbolic in new_and_old)
+                new_cell, old_cell = (
+                    extract_cell(symbolic, type_, name, part, arguments[1:]) for symbolic in new_and_old
+                )
                 unchanged = before(part, arguments)
                 return unchanged if new_cell is old_cell else choice(equal(arguments[0], run.me), new_cell, unchanged)
 

@@ -93,51 +93,51 @@ def set_sort(kind: str) -> str:
     return f"set/{kind}"
 
 
-def enum_sort(of: EnumType) -> str:
-    return f"type/{of.name}" if of.name else "/".join(("one-of", *of.values))
+def enum_sort(type_: EnumType) -> str:
+    return f"type/{type_.name}" if type_.name else "/".join(("one-of", *type_.values))
 
 
-def sort_of(of: Type) -> str:
+def sort_of(type_: Type) -> str:
     """Return the sort of a scalar type."""
-    match of:
+    match type_:
         case BoolType():
             return logic.BOOL
         case EnumType():
-            return enum_sort(of)
+            return enum_sort(type_)
         case ProcessType(kind):
             return process_sort(kind)
         case NatType() | IntType() | NumberType():
             return logic.NUMBER
         case OptionType() | SetType() | MapType():
-            raise TypeError(f"{of} is no scalar")
+            raise TypeError(f"{type_} is no scalar")
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def literal(value: Value, of: Type) -> logic.Term:
+def literal(value: Value, type_: Type) -> logic.Term:
     """Return the term for a scalar value."""
-    match of:
+    match type_:
         case BoolType():
             return logic.TRUE if value else logic.FALSE
         case EnumType():
-            return logic.constant(f"value/{value}", enum_sort(of))
+            return logic.constant(f"value/{value}", enum_sort(type_))
         case NatType() | IntType() | NumberType() | ProcessType() | OptionType() | SetType() | MapType():
             return number(value)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def default_term(of: Type) -> logic.Term:
+def default_term(type_: Type) -> logic.Term:
     """Return the payload of an empty option."""
-    match of:
+    match type_:
         case BoolType():
             return logic.FALSE
         case EnumType(values):
-            return literal(values[0], of)
+            return literal(values[0], type_)
         case NatType() | IntType() | NumberType() | ProcessType() | OptionType() | SetType() | MapType():
             return number(0)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 @dataclass(frozen=True, eq=False)
@@ -172,13 +172,13 @@ class Setting:
     @cached_property
     def carries_sets(self) -> bool:
         """Whether some message carries a set, which makes the possible messages too many to enumerate."""
-        return any(isinstance(of, SetType) for message in self.protocol.messages for _, of in message.parameters)
+        return any(isinstance(type_, SetType) for message in self.protocol.messages for _, type_ in message.parameters)
 
     @cached_property
     def carries_optional_processes(self) -> bool:
         """Whether some message carries an optional process, which is a set of membership bits at a fixed size."""
-        types = (of for message in self.protocol.messages for _, of in message.parameters)
-        return any(isinstance(of, OptionType) and isinstance(of.of, ProcessType) for of in types)
+        types = (type_ for message in self.protocol.messages for _, type_ in message.parameters)
+        return any(isinstance(type_, OptionType) and isinstance(type_.of, ProcessType) for type_ in types)
 
     @property
     def any_number(self) -> bool:
@@ -206,7 +206,7 @@ class Setting:
     def enumerations(self) -> dict[str, tuple[logic.Term, ...]]:
         """The values of each enum type, by sort."""
         enum_types = _list_enum_types(self.protocol)
-        return {enum_sort(of): tuple(literal(value, of) for value in of.values) for of in enum_types}
+        return {enum_sort(type_): tuple(literal(value, type_) for value in type_.values) for type_ in enum_types}
 
     @cached_property
     def messages(self) -> dict[str, Message]:
@@ -324,7 +324,7 @@ class Setting:
         for message in self.protocol.messages:
             ends = (process_sort(message.sender), process_sort(message.receiver))
             position = (logic.POSITION,) if self.has_positions else ()
-            columns = tuple(sort for _, of in message.parameters for sort in self.columns(of))
+            columns = tuple(sort for _, type_ in message.parameters for sort in self.columns(type_))
             yield Symbol(f"sent/{message.name}", (*ends, *position, *columns), logic.BOOL)
         if self.has_positions:
             for sender, receiver in self.links:
@@ -339,9 +339,9 @@ class Setting:
         """The (sender, receiver) pairs of process types that exchange messages."""
         return tuple(dict.fromkeys((m.sender, m.receiver) for m in self.protocol.messages))
 
-    def cells(self, name: str, of: Type) -> Iterator[Symbol]:
-        """Yield the symbols that store a value of type `of`. Their arguments exclude the owning process."""
-        match of:
+    def cells(self, name: str, type_: Type) -> Iterator[Symbol]:
+        """Yield the symbols that store a value of type `type_`. Their arguments exclude the owning process."""
+        match type_:
             case MapType(key, value):
                 for cell in self.cells(name, value):
                     yield Symbol(cell.name, (process_sort(key.kind), *cell.arguments), cell.result)
@@ -351,23 +351,23 @@ class Setting:
                 yield Symbol(f"{name}.given", (), logic.BOOL)
                 yield Symbol(name, (), self.sort(inner))
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
-                yield Symbol(name, (), self.sort(of))
+                yield Symbol(name, (), self.sort(type_))
             case _:
-                assert_never(of)
+                assert_never(type_)
 
-    def sort(self, of: Type) -> str:
+    def sort(self, type_: Type) -> str:
         """Return the sort of a scalar that is stored in a variable."""
-        return logic.INTEGER if self.any_number and isinstance(of, IntType) and of.low < 0 else sort_of(of)
+        return logic.INTEGER if self.any_number and isinstance(type_, IntType) and type_.low < 0 else sort_of(type_)
 
-    def sort_carried(self, of: Type) -> str:
+    def sort_carried(self, type_: Type) -> str:
         """Return the sort of a scalar in a message or an input."""
-        if self.sort(of) == logic.INTEGER:
-            raise UnprovableError(f"negative values of `{of}` in messages or inputs, for any number of processes")
-        return sort_of(of)
+        if self.sort(type_) == logic.INTEGER:
+            raise UnprovableError(f"negative values of `{type_}` in messages or inputs, for any number of processes")
+        return sort_of(type_)
 
-    def columns(self, of: Type) -> tuple[str, ...]:
-        """Return the sorts of the columns that represent a value of type `of` in a message."""
-        match of:
+    def columns(self, type_: Type) -> tuple[str, ...]:
+        """Return the sorts of the columns that represent a value of type `type_` in a message."""
+        match type_:
             case SetType(ProcessType(kind)) if self.size[kind] is None:
                 return (set_sort(kind),)
             case OptionType(ProcessType(kind)) if self.size[kind] is None:
@@ -377,9 +377,9 @@ class Setting:
             case OptionType(inner):
                 return logic.BOOL, self.sort_carried(inner)
             case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
-                return (self.sort_carried(of),)
+                return (self.sort_carried(type_),)
             case _:
-                assert_never(of)
+                assert_never(type_)
 
     # Quantifiers over processes
 

@@ -142,10 +142,10 @@ def share_subexpressions(formula: Text) -> Text:
             names[id(part)] = f"part/{len(names) + 1}"
             lines.append(f"(let (({names[id(part)]} {format_sexpr(short)}))\n")
         rewritten[id(part)] = short
-    whole = rewritten[id(formula)]
-    if _measure(whole, {}) > 100 * MAX_UNSHARED_CHARS:
+    shared = rewritten[id(formula)]
+    if _measure(shared, {}) > 100 * MAX_UNSHARED_CHARS:
         raise UnprovableError("a formula of this size")
-    return "".join(lines) + format_sexpr(whole) + ")" * len(lines)
+    return "".join(lines) + format_sexpr(shared) + ")" * len(lines)
 
 
 def _measure(text: Text, known: dict[int, int]) -> int:
@@ -236,8 +236,8 @@ def _declare_sorts(setting: Setting) -> Iterator[str]:
         else:
             constants: list[Text] = [[process.name] for process in setting.processes[kind]]
             yield format_sexpr(["declare-datatypes", [[process_sort(kind), "0"]], [constants]])
-    for sort, of in setting.enumerations.items():
-        values: list[Text] = [[value.name] for value in of]
+    for sort, members in setting.enumerations.items():
+        values: list[Text] = [[value.name] for value in members]
         yield format_sexpr(["declare-datatypes", [[sort, "0"]], [values]])
 
 
@@ -344,7 +344,7 @@ def _declare_quorums(setting: Setting) -> Iterator[str]:
 
 def _declare_payload_sorts(setting: Setting) -> Iterator[str]:
     """Declare the optional processes and process sets that messages carry, for types of any size."""
-    types = {of for message in setting.protocol.messages for _, of in message.parameters}
+    types = {type_ for message in setting.protocol.messages for _, type_ in message.parameters}
     for kind in (kind for kind, size in setting.size.items() if size is None):
         sort = set_sort(kind)
         process = process_sort(kind)

@@ -61,7 +61,13 @@ def _iter_units(before: IntermediateState) -> Iterator[Unit]:
     if protocol.clocks is not None:
         conditions, changes = encode_tick(before, protocol.clocks)
         yield make_unit(
-            before, "a tick passes", StepKind.TICK, protocol.kinds[0].name, (), (conditions,), Outcome(None, changes)
+            before,
+            name="a tick passes",
+            step=StepKind.TICK,
+            kind=protocol.kinds[0].name,
+            constants=(),
+            enabled=(conditions,),
+            outcome=Outcome(None, changes),
         )
 
 
@@ -141,7 +147,7 @@ def _encode_arrivals(before: IntermediateState, message: Message, steps: list[Me
     """Yield the units that deliver a message, which may also stay in flight."""
     setting = before.setting
     me = actor_term(message.receiver)
-    parts = {name: len(setting.columns(of)) for name, of in message.parameters}
+    parts = {name: len(setting.columns(type_)) for name, type_ in message.parameters}
     names = (
         f"{name}.{i + 1}" if column_count > 1 else name
         for name, column_count in parts.items()
@@ -149,7 +155,7 @@ def _encode_arrivals(before: IntermediateState, message: Message, steps: list[Me
     )
     in_flight = make_in_flight_message(setting, message, me, tuple(names))
     columns = iter(in_flight.columns)
-    carried = [from_columns(setting, tuple(islice(columns, parts[name])), of) for name, of in message.parameters]
+    carried = [from_columns(setting, tuple(islice(columns, parts[name])), type_) for name, type_ in message.parameters]
     handlers = []
     for handler in setting.protocol.handlers:
         if isinstance(handler.event, OnMessage) and handler.event.message == message.name:
@@ -170,7 +176,7 @@ def _encode_arrivals(before: IntermediateState, message: Message, steps: list[Me
 
 def _encode_loss(before: IntermediateState, message: Message, step: MessageStep) -> Unit:
     setting = before.setting
-    count = sum(len(setting.columns(of)) for _, of in message.parameters)
+    count = sum(len(setting.columns(type_)) for _, type_ in message.parameters)
     receiver = apply("receiver", process_sort(message.receiver))
     in_flight = make_in_flight_message(setting, message, receiver, tuple(str(i + 1) for i in range(count)))
     constants = (in_flight.sender, receiver, *in_flight.position, *in_flight.columns)
@@ -232,23 +238,23 @@ def _encode_request(before: IntermediateState, kind: ProcessKind, handler: Handl
     )
 
 
-def _encode_input_argument(setting: Setting, name: str, of: Type) -> tuple[tuple[Term, ...], Symbolic, Term]:
+def _encode_input_argument(setting: Setting, name: str, type_: Type) -> tuple[tuple[Term, ...], Symbolic, Term]:
     """Return an input argument's constants, its value, and the condition that it is canonical
     (`values.encode_columns`).
     """
-    match of:
+    match type_:
         case OptionType(ProcessType(kind)):
             chosen, given = apply(name, process_sort(kind)), apply(f"{name}.given", BOOL)
             return (chosen, given), Members(kind, lambda p: conjunction((given, equal(p, chosen)))), TRUE
         case OptionType(inner):
-            parts = tuple(apply(f"{name}.{i}", sort) for i, sort in enumerate(setting.columns(of)))
+            parts = tuple(apply(f"{name}.{i}", sort) for i, sort in enumerate(setting.columns(type_)))
             return (
                 parts,
-                from_columns(setting, parts, of),
+                from_columns(setting, parts, type_),
                 disjunction((parts[0], equal(parts[1], default_term(inner)))),
             )
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | SetType() | MapType():
-            part = apply(name, setting.sort_carried(of))
+            part = apply(name, setting.sort_carried(type_))
             return (part,), part, TRUE
         case _:
-            assert_never(of)
+            assert_never(type_)

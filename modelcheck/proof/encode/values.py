@@ -43,9 +43,9 @@ class Members:
 
 @immutable
 class Maybe:
-    """An optional scalar that is not a process. `value` is meaningless unless `given` holds."""
+    """An optional scalar that is not a process. `value` is meaningless unless `is_present` holds."""
 
-    given: logic.Term
+    is_present: logic.Term
     value: logic.Term
 
 
@@ -87,8 +87,8 @@ def founders_name(kind: str) -> str:
     return f"{FOUNDERS}/{kind}"
 
 
-def from_constant(value: Value, of: Type) -> Symbolic:
-    match of:
+def from_constant(value: Value, type_: Type) -> Symbolic:
+    match type_:
         case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
             return empty_members(kind)
         case OptionType(inner):
@@ -98,15 +98,15 @@ def from_constant(value: Value, of: Type) -> Symbolic:
         case MapType(key, inner):
             return Entries(key.kind, lambda _: from_constant(value, inner))
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
-            return literal(value, of)
+            return literal(value, type_)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def coerce_to_type(value: Symbolic, of: Type) -> Symbolic:
-    """Wrap a scalar as an option if the type `of` is optional. Other values are unchanged."""
-    if isinstance(of, OptionType) and isinstance(value, logic.Term):
-        return as_members(value) if isinstance(of.of, ProcessType) else Maybe(logic.TRUE, value)
+def coerce_to_type(value: Symbolic, type_: Type) -> Symbolic:
+    """Wrap a scalar as an option if the type `type_` is optional. Other values are unchanged."""
+    if isinstance(type_, OptionType) and isinstance(value, logic.Term):
+        return as_members(value) if isinstance(type_.of, ProcessType) else Maybe(logic.TRUE, value)
     return value
 
 
@@ -140,11 +140,11 @@ def unify_sorts(left: logic.Term, right: logic.Term) -> tuple[logic.Term, logic.
         return left, as_sort(right, left.sort)
 
 
-def convert_for_storage(setting: Setting, value: Symbolic, of: Type) -> Symbolic:
-    """Convert a value to the sorts that a variable of type `of` stores. Raises UnprovableError."""
+def convert_for_storage(setting: Setting, value: Symbolic, type_: Type) -> Symbolic:
+    """Convert a value to the sorts that a variable of type `type_` stores. Raises UnprovableError."""
     if not setting.any_number:
         return value
-    match of, value:
+    match type_, value:
         case MapType(_, inner), Entries(key, at):
             return Entries(key, lambda process: convert_for_storage(setting, at(process), inner))
         case OptionType(inner), Maybe(given, payload):
@@ -152,14 +152,14 @@ def convert_for_storage(setting: Setting, value: Symbolic, of: Type) -> Symbolic
         case (SetType() | OptionType() | MapType(), _) | (_, Members()):
             return value
         case _, logic.Term():
-            return as_sort(value, setting.sort(of))
+            return as_sort(value, setting.sort(type_))
         case _:
             return value
 
 
-def read_variable(setting: Setting, view: View, name: str, of: Type, arguments: tuple[logic.Term, ...]) -> Symbolic:
+def read_variable(setting: Setting, view: View, name: str, type_: Type, arguments: tuple[logic.Term, ...]) -> Symbolic:
     """Read a variable's value from its symbols in the state `view`."""
-    match of:
+    match type_:
         case MapType(of_key, inner):
             return Entries(of_key.kind, lambda key: read_variable(setting, view, name, inner, (*arguments, key)))
         case SetType(ProcessType(kind)) | OptionType(ProcessType(kind)):
@@ -169,15 +169,15 @@ def read_variable(setting: Setting, view: View, name: str, of: Type, arguments: 
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType():
             return view(name, arguments)
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
-def extract_cell(value: Symbolic, of: Type, name: str, symbol: str, beyond: tuple[logic.Term, ...]) -> logic.Term:
+def extract_cell(value: Symbolic, type_: Type, name: str, symbol: str, beyond: tuple[logic.Term, ...]) -> logic.Term:
     """Return the part of `value` that `symbol` stores, at the arguments `beyond` that follow the owning process."""
     match value:
         case Entries(_, at):
-            assert isinstance(of, MapType)
-            return extract_cell(at(beyond[0]), of.value, name, symbol, beyond[1:])
+            assert isinstance(type_, MapType)
+            return extract_cell(at(beyond[0]), type_.value, name, symbol, beyond[1:])
         case Members(_, has):
             return has(beyond[0])
         case Maybe(given, payload):
@@ -188,7 +188,7 @@ def extract_cell(value: Symbolic, of: Type, name: str, symbol: str, beyond: tupl
             assert_never(value)
 
 
-def encode_columns(setting: Setting, value: Symbolic, of: Type) -> tuple[logic.Term, ...]:
+def encode_columns(setting: Setting, value: Symbolic, type_: Type) -> tuple[logic.Term, ...]:
     """Flatten a value into the arguments of a message relation.
 
     The form is canonical: an empty option has the default payload. Compare an argument with a returned column by
@@ -198,16 +198,16 @@ def encode_columns(setting: Setting, value: Symbolic, of: Type) -> tuple[logic.T
         case Members(kind, has) if kind not in setting.processes:
             process = fresh_variable("p", process_sort(kind))
             inside = has(process)
-            if not isinstance(of, OptionType):
+            if not isinstance(type_, OptionType):
                 return (logic.make_comprehension(set_sort(kind), process, inside),)
             return setting.some(kind, has), logic.make_comprehension(process_sort(kind), process, inside)
         case Members(kind, has):
             return tuple(has(process) for process in setting.processes[kind])
         case Maybe(given, payload):
-            assert isinstance(of, OptionType)
-            return given, as_sort(logic.choice(given, payload, default_term(of.of)), setting.sort_carried(of.of))
+            assert isinstance(type_, OptionType)
+            return given, as_sort(logic.choice(given, payload, default_term(type_.of)), setting.sort_carried(type_.of))
         case logic.Term() | Entries():
-            return (as_sort(as_term(value), setting.sort_carried(of)),)
+            return (as_sort(as_term(value), setting.sort_carried(type_)),)
         case _:
             assert_never(value)
 
@@ -230,13 +230,13 @@ def none_placeholder(sort: str) -> logic.Term:
     return logic.apply(f"none/{sort.removeprefix('process/')}", sort)
 
 
-def in_set(process: logic.Term, of: logic.Term) -> logic.Term:
-    """Return the formula that `process` is in the set `of`, which a message carries."""
-    return logic.apply(f"in/{process.sort.removeprefix('process/')}", logic.BOOL, process, of)
+def in_set(process: logic.Term, term: logic.Term) -> logic.Term:
+    """Return the formula that `process` is in the set `term`, which a message carries."""
+    return logic.apply(f"in/{process.sort.removeprefix('process/')}", logic.BOOL, process, term)
 
 
-def from_columns(setting: Setting, given: tuple[logic.Term, ...], of: Type) -> Symbolic:
-    match of:
+def from_columns(setting: Setting, given: tuple[logic.Term, ...], type_: Type) -> Symbolic:
+    match type_:
         case SetType(ProcessType(kind)) if kind not in setting.processes:
             return Members(kind, lambda process: in_set(process, given[0]))
         case OptionType(ProcessType(kind)) if kind not in setting.processes:
@@ -256,7 +256,7 @@ def from_columns(setting: Setting, given: tuple[logic.Term, ...], of: Type) -> S
         case BoolType() | EnumType() | NatType() | IntType() | NumberType() | ProcessType() | MapType():
             return given[0]
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 def merge_values(condition: logic.Term, yes: Symbolic, no: Symbolic) -> Symbolic:
@@ -293,9 +293,9 @@ def encode_equal_values(setting: Setting, left: Symbolic, right: Symbolic) -> lo
             return logic.equal(*unify_sorts(as_term(left), as_term(right)))
 
 
-def encode_in_range(setting: Setting, value: Symbolic, of: Type) -> logic.Term:
-    """Return the formula that the numbers in `value` are within the range of the type `of`."""
-    match of, value:
+def encode_in_range(setting: Setting, value: Symbolic, type_: Type) -> logic.Term:
+    """Return the formula that the numbers in `value` are within the range of the type `type_`."""
+    match type_, value:
         case NatType(), logic.Term():
             return _encode_at_least(setting, 0, value)
         case IntType(low, high), logic.Term():

@@ -137,7 +137,16 @@ def _encode_partition(before: IntermediateState, step: NetworkStep, fault: Fault
         is_canonical = logic.conjunction((logic.disjunction(some_connected), logic.disjunction(some_stayed)))
     enabled = (has_budget, logic.disjunction(some_cut_off), logic.disjunction(some_moved), is_canonical)
     effects = Outcome(None, {**changes, **budget_changes})
-    return make_unit(before, step.words, StepKind(step.name), kinds[0].name, (), enabled, effects, tuple(functions))
+    return make_unit(
+        before,
+        step.words,
+        StepKind(step.name),
+        kinds[0].name,
+        constants=(),
+        enabled=enabled,
+        outcome=effects,
+        functions=tuple(functions),
+    )
 
 
 def _encode_heal(before: IntermediateState) -> Unit:
@@ -148,5 +157,11 @@ def _encode_heal(before: IntermediateState) -> Unit:
     )
     healed: Changes = {cut_symbol(kind.name): lambda _: logic.FALSE for kind in kinds}
     return make_unit(
-        before, HEALING.words, StepKind(HEALING.name), kinds[0].name, (), (is_partitioned,), Outcome(None, healed)
+        before,
+        HEALING.words,
+        StepKind(HEALING.name),
+        kinds[0].name,
+        constants=(),
+        enabled=(is_partitioned,),
+        outcome=Outcome(None, healed),
     )

@@ -177,6 +177,6 @@ def disjoin_expressions(parts: Sequence[ir.Expression]) -> ir.Expression:
     return reduce(lambda left, right: ir.Logical(ir.Connective.OR, left, right), parts)
 
 
-def is_narrow(of: types.Type) -> bool:
+def is_narrow(type_: types.Type) -> bool:
     """Return whether a type has so few values that it is a rank or round. These are never compared with terms."""
-    return isinstance(of, types.IntType) and of.high - of.low <= MAX_NARROW_RANGE
+    return isinstance(type_, types.IntType) and type_.high - type_.low <= MAX_NARROW_RANGE

@@ -56,7 +56,7 @@ class Checkpoint:
     exempt: list[frozenset[ProofGoal]]
     tried: dict[InvariantPart, int]
     used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]]
-    shown: set[ProofGoal]
+    proved: set[ProofGoal]
     states: int
     numbered: int
     learned: object
@@ -78,7 +78,7 @@ class BackwardSearch:
     exempt: list[frozenset[ProofGoal]] = field(default_factory=list)
     """For each world, the goals that need no proof in it."""
     used: dict[ProofGoal, dict[WorldStep, tuple[InvariantPart, ...]]] = field(default_factory=dict)
-    shown: set[ProofGoal] = field(default_factory=set)
+    proved: set[ProofGoal] = field(default_factory=set)
     states: int = 0
     numbered: int = 0
     """The number of clauses added as hypotheses so far."""
@@ -86,18 +86,18 @@ class BackwardSearch:
     def make_checkpoint(self) -> Checkpoint:
         used = {aim: dict(places) for aim, places in self.used.items()}
         counts = (self.states, self.numbered)
-        return Checkpoint(list(self.exempt), dict(self.tried), used, set(self.shown), *counts, self.source.save())
+        return Checkpoint(list(self.exempt), dict(self.tried), used, set(self.proved), *counts, self.source.save())
 
     def restore_checkpoint(self, before: Checkpoint) -> None:
         """Restore a checkpoint. The search must already have the same number of worlds."""
         self.exempt = list(before.exempt)
         self.tried = before.tried
         self.used = before.used
-        self.shown = before.shown
+        self.proved = before.proved
         self.states, self.numbered = before.states, before.numbered
         self.source.restore(before.learned)
 
-    def wanted(self) -> list[ProofGoal]:
+    def list_needed_goals(self) -> list[ProofGoal]:
         """Return the goals and everything that they transitively depend on."""
         aims = [aim for aim in self.goals if isinstance(aim, Goal) or aim in self.tried]
         seen = set(aims)
@@ -115,7 +115,7 @@ class BackwardSearch:
                 world.broken(part)
         self.worlds.append(world)
         self.exempt.append(exempt)
-        self.shown.clear()
+        self.proved.clear()
 
     def prove_goals(self, reached: Callable[[], None]) -> Goal | None:
         """Prove all goals and their dependencies, and return the first goal that cannot be proved, or None.
@@ -125,7 +125,9 @@ class BackwardSearch:
         Raises:
             OutOfTimeError: The deadline has passed.
         """
-        while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in self.shown), None):
+        while aim := next(
+            (hypothesis for hypothesis in self.list_needed_goals() if hypothesis not in self.proved), None
+        ):
             reached()
             if not self._show(aim) and isinstance(aim, Goal):
                 return aim
@@ -139,7 +141,7 @@ class BackwardSearch:
             OutOfTimeError: The deadline has passed.
         """
         done: set[ProofGoal] = set()
-        while aim := next((hypothesis for hypothesis in self.wanted() if hypothesis not in done), None):
+        while aim := next((hypothesis for hypothesis in self.list_needed_goals() if hypothesis not in done), None):
             done.add(aim)
             used = self.used[aim]
             for world, place, violation in self._iter_queries(aim):
@@ -168,20 +170,20 @@ class BackwardSearch:
         Raises:
             OutOfTimeError: The deadline has passed.
         """
-        parts = [aim for aim in self.wanted() if not isinstance(aim, Goal)]
+        parts = [aim for aim in self.list_needed_goals() if not isinstance(aim, Goal)]
         for part in sorted(parts, key=self.source.weigh, reverse=True):
             self._replace_parts({part}, ())
         lemmas: list[InvariantPart] = [part for part in self.tried if isinstance(part, Lemma) and part.is_last_resort]
-        needed = set(lemmas).intersection(self.wanted())
+        needed = set(lemmas).intersection(self.list_needed_goals())
         if len(needed) > 1 and any(self._replace_parts(needed, (lemma,)) for lemma in lemmas if lemma not in needed):
             self.drop_redundant_parts()
 
     def _replace_parts(self, old: set[InvariantPart], new: tuple[InvariantPart, ...]) -> bool:
         """Replace the `old` parts by the `new` ones if the invariant stays inductive, and return whether it does."""
-        wanted = [*(aim for aim in self.wanted() if aim not in old), *new]
-        others = sorted((aim for aim in wanted if not isinstance(aim, Goal)), key=self.source.weigh)
+        needed_goals = [*(aim for aim in self.list_needed_goals() if aim not in old), *new]
+        others = sorted((aim for aim in needed_goals if not isinstance(aim, Goal)), key=self.source.weigh)
         replacements = []
-        queries = ((aim, query) for aim in wanted for query in self._iter_queries(aim))
+        queries = ((aim, query) for aim in needed_goals for query in self._iter_queries(aim))
         for aim, (world, place, violation) in queries:
             if aim in new or not old.isdisjoint(self.used[aim][place]):
                 self.run.check()
@@ -210,7 +212,7 @@ class BackwardSearch:
                 if core is None:
                     return False
                 used[place] = tuple(hypothesis for hypothesis in self.tried if hypothesis in core)
-        self.shown.add(aim)
+        self.proved.add(aim)
         return True
 
     def _find_support(self, world: WorldQueries, aim: ProofGoal, violation: list[int]) -> set[InvariantPart] | None:
@@ -221,9 +223,9 @@ class BackwardSearch:
                 return False
             return part == aim or (self.source.weigh(part)[0] <= rank and (_is_deep(aim) or not _is_deep(part)))
 
-        wanted = {hypothesis: None for hypothesis in self.wanted() if not isinstance(hypothesis, Goal)}
+        in_use = {hypothesis: None for hypothesis in self.list_needed_goals() if not isinstance(hypothesis, Goal)}
         if (
-            core := world.core(violation, (hypothesis for hypothesis in wanted if may_help(hypothesis, Rank.NEAR)))
+            core := world.core(violation, (hypothesis for hypothesis in in_use if may_help(hypothesis, Rank.NEAR)))
         ) is not None:
             return core
         ranks = self.source.ranks
@@ -231,11 +233,11 @@ class BackwardSearch:
             assert not isinstance(aim, Goal)
             ranks = Rank.NEAR, Rank.JOINED, max(Rank.LONG, self.source.weigh(aim)[0])
         for rank in ranks:
-            known = [hypothesis for hypothesis in wanted if may_help(hypothesis, rank)]
+            known = [hypothesis for hypothesis in in_use if may_help(hypothesis, rank)]
             while True:
                 self.run.check()
                 others = [
-                    hypothesis for hypothesis in self.tried if hypothesis not in wanted and may_help(hypothesis, rank)
+                    hypothesis for hypothesis in self.tried if hypothesis not in in_use and may_help(hypothesis, rank)
                 ]
                 others.sort(key=lambda hypothesis: (self.source.weigh(hypothesis), self.tried[hypothesis]))
                 if (core := world.core(violation, [*known, *others])) is not None:
@@ -250,10 +252,10 @@ class BackwardSearch:
         """Add hypotheses that exclude the pre-state of a CTI, and return whether there were any."""
         self.states += 1
         if self.states % CTIS_PER_REPORT == 0:
-            wanted = self.wanted()
-            left = sum(hypothesis not in self.shown for hypothesis in wanted)
+            needed_goals = self.list_needed_goals()
+            left = sum(hypothesis not in self.proved for hypothesis in needed_goals)
             self.run.report(
-                f"examined {self.states} counterexamples to induction; {left} of {len(wanted)} clauses remain"
+                f"examined {self.states} counterexamples to induction; {left} of {len(needed_goals)} clauses remain"
             )
         excluding = [
             item for item in self.source.find_excluding_clauses(world.before, model, rank) if item not in self.tried
@@ -277,7 +279,7 @@ class BackwardSearch:
         for other, used in self.used.items():
             for place in [place for place, parts in used.items() if not dropped.isdisjoint(parts)]:
                 del used[place]
-                self.shown.discard(other)
+                self.proved.discard(other)
 
 
 def minimize_core(

@@ -63,9 +63,9 @@ class WorldQueries:
             elif aim.name == FAILURE:
                 yield at, step.name, [step.taken, step.fails]
             elif read := self._of_steps[aim.name].reads & (step.changes or frozenset()):
-                held = self._of_steps[aim.name].holds(world.before, world.after)
-                held = disjunction((held, encode_unchanged(world.setting, read, world.before, world.after)))
-                yield at, step.name, [step.taken, -step.fails, -world.literal(held)]
+                satisfied = self._of_steps[aim.name].holds(world.before, world.after)
+                satisfied = disjunction((satisfied, encode_unchanged(world.setting, read, world.before, world.after)))
+                yield at, step.name, [step.taken, -step.fails, -world.literal(satisfied)]
 
     def core(self, wrong: list[int], supposed: Iterable[InvariantPart]) -> set[InvariantPart] | None:
         """Return the parts in an unsat core that rules out the violation, or None if all of them do not suffice."""

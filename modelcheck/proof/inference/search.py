@@ -106,7 +106,7 @@ class InvariantSearch:
         for stage in self._stages[len(backward.worlds) :]:
             self._add_world(stage)
         unproved = []
-        helpful = [part for part in backward.tried if part in backward.shown]
+        helpful = [part for part in backward.tried if part in backward.proved]
         backward.goals += helpful
         while (goal := backward.prove_goals(lambda: None)) is not None:
             backward.goals.remove(goal)
@@ -156,11 +156,11 @@ class InvariantSearch:
 
 
 def _build_invariant(backward: BackwardSearch) -> Invariant:
-    wanted = backward.wanted()
+    needed_goals = backward.list_needed_goals()
     needs: dict[tuple[str, InvariantPart], tuple[InvariantPart, ...]] = {}
-    for aim in wanted:
-        goal = aim.name if isinstance(aim, Goal) else aim
-        for place, parts in backward.used[aim].items():
-            for name in (goal, *([MINORITY_CANNOT_ELECT] if aim == Goal(LEADER_HOLDS_QUORUM) else [])):
+    for target in needed_goals:
+        goal = target.name if isinstance(target, Goal) else target
+        for place, parts in backward.used[target].items():
+            for name in (goal, *([MINORITY_CANNOT_ELECT] if target == Goal(LEADER_HOLDS_QUORUM) else [])):
                 needs[place.name, name] = tuple(dict.fromkeys((*needs.get((place.name, name), ()), *parts)))
-    return Invariant(tuple(part for part in wanted if not isinstance(part, Goal)), needs)
+    return Invariant(tuple(part for part in needed_goals if not isinstance(part, Goal)), needs)

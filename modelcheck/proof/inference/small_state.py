@@ -43,7 +43,7 @@ class _Instance:
     """A possible fact: the values of its variables and the literal that it is present."""
 
     values: tuple[Symbolic, ...]
-    there: int
+    is_present: int
 
 
 class State:
@@ -68,9 +68,9 @@ class State:
 
         def exempt_further(part: ir.Expression) -> ir.Expression:
             match part:
-                case ir.Quantification(ir.Quantifier.FORALL, process, ir.Everyone(of), body):
-                    spared = ir.Local(FURTHER - len(sets), "further", of)
-                    sets[spared.identity] = self.world.further[of.of.kind]
+                case ir.Quantification(ir.Quantifier.FORALL, process, ir.Everyone(type_), body):
+                    spared = ir.Local(FURTHER - len(sets), "further", type_)
+                    sets[spared.identity] = self.world.further[type_.of.kind]
                     return replace(
                         part, body=ir.Logical(ir.Connective.OR, ir.Member(process, spared), exempt_further(body))
                     )
@@ -137,7 +137,7 @@ class State:
         relevant = [at for at, item in enumerate(names) if item in self._shape_of(body)[1]]
         alike: dict[tuple[Symbolic, ...], list[int]] = {}
         for item in among:
-            alike.setdefault(tuple(item.values[at] for at in relevant), []).append(-item.there)
+            alike.setdefault(tuple(item.values[at] for at in relevant), []).append(-item.is_present)
         conjuncts = []
         for values, absent in alike.items():
             inside = self.literal(
@@ -203,11 +203,11 @@ class State:
                 case Form.PROCESS:
                     yield _Instance(processes, TRUE_LITERAL)
                 case Form.MEMBER:
-                    symbol = f"{kind_of(fact.bound[1].type)}.{fact.of}"
+                    symbol = f"{kind_of(fact.bound[1].type)}.{fact.declared_name}"
                     is_member = TRUE_LITERAL if fact.is_map else self.world.literal(self.view(symbol, processes[::-1]))
                     yield _Instance(processes, is_member)
                 case Form.MESSAGE | Form.LED:
-                    symbol = "led" if fact.form is Form.LED else f"sent/{fact.of}"
+                    symbol = "led" if fact.form is Form.LED else f"sent/{fact.declared_name}"
                     for slot in slots[symbol]:
                         columns, carried = (term for term in slot if term.sort != POSITION), []
                         for local in fact.bound[count:]:
@@ -234,7 +234,7 @@ class State:
                 if (key := tuple(given.values())) not in known:
                     known[key] = [self.literal(equality(column, value), given | more) for _, value, more in options]
                 literals[row, at, : len(options)] = known[key]
-        return np.array([instance.there for instance in instances], dtype=np.int32), literals, values
+        return np.array([instance.is_present for instance in instances], dtype=np.int32), literals, values
 
     def _iter_column_values(self, column: ir.Expression) -> Iterator[tuple[int, ir.Expression, dict[int, Symbolic]]]:
         """Yield each possible value of a column as a table entry, as an expression, and with that expression's
@@ -249,8 +249,8 @@ class State:
                     yield at, variable, {variable.identity: process}
             case BoolType():
                 yield 1, ir.Constant(True, column.type), {}
-            case (EnumType(values) as of) | OptionType(EnumType(values) as of):
-                yield from ((encode_table_value(value, of), ir.Constant(value, of), {}) for value in values)
+            case (EnumType(values) as type_) | OptionType(EnumType(values) as type_):
+                yield from ((encode_table_value(value, type_), ir.Constant(value, type_), {}) for value in values)
             case NatType() | IntType() | NumberType():
                 yield from ((value, ir.Constant(value, NAT), {}) for value in self.world.clauses.numbers if value)
             case _:

@@ -257,12 +257,14 @@ class SmallWorld:
         if not parts:
             yield body
             return
-        held = [term for term in parts if term.operator == "apply" and term.name in self.slots]
-        if not held:
+        applications = [term for term in parts if term.operator == "apply" and term.name in self.slots]
+        if not applications:
             raise UnprovableError("a quantifier over numbers that no message carries")
-        for slot in self.slots[held[0].name]:
+        for slot in self.slots[applications[0].name]:
             chosen = {
-                term: value for term, value in zip(held[0].arguments[::-1], slot[::-1], strict=False) if term in bound
+                term: value
+                for term, value in zip(applications[0].arguments[::-1], slot[::-1], strict=False)
+                if term in bound
             }
             yield from self._iter_slot_instances(bound - chosen.keys(), logic.substitute(body, chosen))
 

@@ -231,7 +231,7 @@ def _bind_message(item: syntax.HandlerItem, message: syntax.Word, names: Names) 
     """Return the scope of a message handler, with the fields and the sender, and the spots that bind them."""
     declared = names.messages.get(message.text)
     scope = make_top_level_scope(declared.receiver if declared is not None else names.sole_kind())
-    carried = names.carried.get(message.text, ())
+    carried = names.message_parameters.get(message.text, ())
     spots: list[NameUse] = []
     for position, word in enumerate(item.parameters):
         if isinstance(word, syntax.Word):

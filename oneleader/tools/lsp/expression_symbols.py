@@ -155,4 +155,4 @@ def record_of(tree: syntax.Expression, scope: Scope, names: Names) -> str | None
         shape = infer_shape(tree, scope.place, names)
     except AlreadyReportedError:
         return None
-    return shape.said if shape is not None else None
+    return shape.text if shape is not None else None

@@ -26,7 +26,7 @@ def describe_part(part: Clause | Candidate | Lemma) -> tuple[str, str]:
         return slugify(part.name), part.role
     if isinstance(part, Clause):
         names = [name for at in sorted(part.spoken) for name in _iter_names(part.frame.values[at])]
-        facts = [fact.of or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS]
+        facts = [fact.declared_name or "led" for fact in part.frame.facts if fact.form is not Form.PROCESS]
         is_pair = len({fact.name for fact in part.frame.facts}) < len(part.frame.facts)
         subjects = _describe_subjects(part)
     else:
@@ -54,18 +54,18 @@ def _summarize_candidate(clause: Candidate) -> tuple[list[str], list[str], str]:
     """Return what a clause constrains, the messages and history that it quantifies over, and a phrase for these."""
     names, facts = [], []
     for atom, is_asserted in clause.parts:
-        held = ["led"] if isinstance(atom.expression, LeaderQuantification) else []
+        relations = ["led"] if isinstance(atom.expression, LeaderQuantification) else []
         if atom.carried is not None:
-            held = [atom.carried.message, *(atom.carried.later or ())[:1]]
-        if not held:
+            relations = [atom.carried.message, *(atom.carried.later or ())[:1]]
+        if not relations:
             names += [
                 *_iter_names(atom.expression),
                 *(p.definition for p in find_nodes(atom.expression, Apply)),
             ]
         elif is_asserted:
-            names += ["past leaders" if atom.carried is None else f"{name} messages" for name in held]
+            names += ["past leaders" if atom.carried is None else f"{name} messages" for name in relations]
         else:
-            facts += held
+            facts += relations
     names = [name for name in names if all(name != number.name for number in clause.shape.numbers)] or [
         "numbers" for number in clause.shape.numbers if number in clause.used
     ]
@@ -102,11 +102,11 @@ def _describe_subjects(clause: Clause) -> str:
 def _describe_fact(fact: Fact) -> str:
     match fact.form:
         case Form.PROCESS:
-            return fact.of
+            return fact.declared_name
         case Form.MESSAGE:
-            return f"{fact.of} message"
+            return f"{fact.declared_name} message"
         case Form.MEMBER:
-            return f"{'entry' if fact.is_map else 'member'} of {fact.of}"
+            return f"{'entry' if fact.is_map else 'member'} of {fact.declared_name}"
         case Form.LED:
             return "past leader"
         case _:

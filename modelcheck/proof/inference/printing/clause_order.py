@@ -211,8 +211,8 @@ def _orders_pair(compare: ir.Compare, pair: Pair) -> bool:
 def _match_abbreviation(part: ir.Expression, bound: set[ir.Local]) -> tuple[ir.Local, ir.Expression] | None:
     """Return the unbound number and its value if `part` has the form `number != value`, or else None."""
     match part:
-        case ir.Compare(ir.Comparison.DIFFERENT, ir.Local() as number, what) if (
+        case ir.Compare(ir.Comparison.DIFFERENT, ir.Local() as number, expression) if (
             is_number(number.type) and number not in bound
         ):
-            return number, what
+            return number, expression
     return None

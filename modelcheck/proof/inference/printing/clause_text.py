@@ -24,7 +24,7 @@ class _NameGenerator:
         for kind in protocol.kinds:
             self.taken |= {kind.name, *(v.name for v in kind.variables), *(t.name for t in kind.timers)}
         self.taken |= {m.name for m in protocol.messages} | {d.name for d in protocol.definitions}
-        self.taken |= {p.name for p in protocol.procedures} | {v for of in protocol.types for v in of.values}
+        self.taken |= {p.name for p in protocol.procedures} | {v for type_ in protocol.types for v in type_.values}
         self.taken |= {v.part.of for kind in protocol.kinds for v in kind.variables if v.part is not None}
 
     def fresh(self, wanted: str) -> str:
@@ -57,9 +57,9 @@ class ClauseWriter:
             ir.Quantification | ir.MessageQuantification | ir.LeaderQuantification
         ] = []  # each with `true` as a placeholder body
 
-    def local(self, wanted: str, of: Any) -> ir.Local:
+    def local(self, wanted: str, type_: Any) -> ir.Local:
         self.identity -= 1
-        return ir.Local(self.identity, self.names.fresh(wanted), of)
+        return ir.Local(self.identity, self.names.fresh(wanted), type_)
 
     def whole(self, clause: ArrangedClause) -> ir.Expression:
         true = ir.Constant(True, BOOL)
@@ -74,12 +74,13 @@ class ClauseWriter:
                 )
         for number, value in clause.given:
             self.known[number] = substitute_locals(value, self.known)
-        self.matches = [substitute_locals(item, self.known) for item in self.matches]
+        self.matches = [substitute_locals(expression, self.known) for expression in self.matches]
         concluded = self.concluded(clause)
         apart = [
-            ir.Compare(ir.Comparison.DIFFERENT, self.known[item], self.known[other]) for item, other in clause.apart
+            ir.Compare(ir.Comparison.DIFFERENT, self.known[expression], self.known[other])
+            for expression, other in clause.apart
         ]
-        supposed = [*self.matches, *apart, *(self.renamed(item) for item in clause.supposed)]
+        supposed = [*self.matches, *apart, *(self.renamed(expression) for expression in clause.supposed)]
         body = ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(supposed), concluded) if supposed else concluded
         for binder in reversed(self.binders):
             body = replace(binder, body=body)
@@ -87,29 +88,33 @@ class ClauseWriter:
 
     def concluded(self, clause: ArrangedClause) -> ir.Expression:
         if clause.concluded:
-            return disjoin_expressions([self.renamed(item) for item in clause.concluded])
+            return disjoin_expressions([self.renamed(expression) for expression in clause.concluded])
         if clause.same is not None:
-            item, other = clause.same
-            return equality(self.known[item], self.known[other])
+            expression, other = clause.same
+            return equality(self.known[expression], self.known[other])
         if not self.matches:
             return ir.Constant(False, BOOL)
         # The last opened item cannot exist, so negate one of its constraints, preferably one on a number.
-        numbers = [item for item in self.matches if isinstance(item, ir.Compare) and is_number(item.left.type)]
+        numbers = [
+            expression
+            for expression in self.matches
+            if isinstance(expression, ir.Compare) and is_number(expression.left.type)
+        ]
         last = (numbers or self.matches)[-1]
         self.matches.remove(last)
         return negate_condition(last)
 
-    def match(self, made: ir.Local, filling: Filling) -> None:
+    def match(self, local: ir.Local, filling: Filling) -> None:
         """Constrain a message field to match `filling`. The first field in which a variable occurs binds it."""
         match filling:
             case None:
                 pass
             case ir.Constant(bool() as value, _):
-                self.matches.append(made if value else ir.Not(made))
-            case ir.Local() if filling not in self.known and not isinstance(made.type, OptionType):
-                self.known[filling] = made
+                self.matches.append(local if value else ir.Not(local))
+            case ir.Local() if filling not in self.known and not isinstance(local.type, OptionType):
+                self.known[filling] = local
             case _:
-                self.matches.append(equality(made, filling))
+                self.matches.append(equality(local, filling))
 
     def open(self, atom: Atom) -> None:
         true = ir.Constant(True, BOOL)
@@ -144,15 +149,15 @@ class ClauseWriter:
         message = self.protocol.message(name)
         wholes: dict[str, str] = {}
         variables = []
-        for (parameter, of), part in zip_longest(message.parameters, message.parts):
+        for (parameter, type_), part in zip_longest(message.parameters, message.parts):
             if part is None:
-                variables.append(self.local("t" if is_number(of) else parameter, of))
+                variables.append(self.local("t" if is_number(type_) else parameter, type_))
                 continue
             if part.of not in wholes:
                 wholes[part.of] = self.names.fresh(part.of)
             self.identity -= 1
             whole = wholes[part.of]
-            variables.append(ir.Local(self.identity, whole + parameter.removeprefix(part.of), of, part_of=whole))
+            variables.append(ir.Local(self.identity, whole + parameter.removeprefix(part.of), type_, part_of=whole))
         return tuple(variables)
 
     def renamed(self, expression: ir.Expression) -> ir.Expression:

@@ -100,7 +100,7 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """
     process = ir.Self(ProcessType(kind))
     declared = protocol.kind(kind)
-    own_sets = [item for item in declared.variables if item.type == SetType(process.type)]
+    own_sets = [variable for variable in declared.variables if variable.type == SetType(process.type)]
     tested = [
         atom
         for atom in list_tested_atoms(protocol, kind)
@@ -108,7 +108,7 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
     ]
     conditions = [
         *tested,
-        *(ir.Member(process, ir.Read(process, item.name, item.type)) for item in own_sets),
+        *(ir.Member(process, ir.Read(process, variable.name, variable.type)) for variable in own_sets),
         *(ir.IsArmed(process, timer.name) for timer in declared.timers),
     ]
     return list(dict.fromkeys(conditions))

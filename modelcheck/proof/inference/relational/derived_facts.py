@@ -29,17 +29,17 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the basic and the derived fact types. Each value of `place` gives separate variables."""
     effects = list_effects(protocol)
     facts = list(list_fact_types(protocol, place))
-    requests = {fact.of: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
+    requests = {fact.declared_name: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
     collected = list_collected_messages(protocol)
     derived: list[Fact] = []
     for fact in (item for item in facts if item.form is Form.MESSAGE):
         tested = _list_tested_fields(protocol, fact, effects)
         for send in effects:
-            if not isinstance(send.statement, Send | Broadcast) or send.statement.message != fact.of:
+            if not isinstance(send.statement, Send | Broadcast) or send.statement.message != fact.declared_name:
                 continue
             for role in (role for fields in tested for role in _iter_roles(fact, send, fields)):
                 derived.append(role)
-                if fact.of in collected and send.trigger is not None:
+                if fact.declared_name in collected and send.trigger is not None:
                     derived += _join_with_request(role, requests[send.trigger.message], send)
     return tuple(dict.fromkeys((*facts, *derived)))
 
@@ -71,7 +71,7 @@ def _list_tested_fields(protocol: Protocol, fact: Fact, effects: Sequence[Effect
     fields = {
         parameter: field
         for handler in protocol.handlers
-        if isinstance(handler.event, OnMessage) and handler.event.message == fact.of
+        if isinstance(handler.event, OnMessage) and handler.event.message == fact.declared_name
         for parameter, field in zip(handler.event.parameters, fact.bound[2:], strict=True)
     }
     tested = (
@@ -86,11 +86,11 @@ def _iter_roles(fact: Fact, send: Effect, fields: frozenset[Local]) -> Iterator[
     """Yield a fact type for each combination of values that a send can give the flags among `fields`."""
     choices = []
     for at, argument in _list_arguments(fact, send):
-        of = fact.columns[at].type
-        if isinstance(of, BoolType | EnumType) and fact.columns[at] in fields:
-            every = of.values if isinstance(of, EnumType) else (False, True)
+        type_ = fact.columns[at].type
+        if isinstance(type_, BoolType | EnumType) and fact.columns[at] in fields:
+            every = type_.values if isinstance(type_, EnumType) else (False, True)
             values = [argument.value] if isinstance(argument, Constant) else every
-            choices.append([(at, Constant(value, of)) for value in values])
+            choices.append([(at, Constant(value, type_)) for value in values])
     if prod(map(len, choices)) > MAX_ROLES_PER_SEND:
         choices = []
     return (replace(fact, flags=flags) for flags in product(*choices))

@@ -57,10 +57,12 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
         memberships = [has_voted]
         if voter.type == owner.type:  # This form is preferred, because it needs no witness for the owner's own vote.
             memberships.insert(0, ir.Logical(ir.Connective.OR, equality(voter, owner), has_voted))
-        what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.of)
+        what = {Form.LED: "leader", Form.PROCESS: "role"}.get(subject.form, subject.declared_name)
         subjects = {Form.LED: "past or present leader", Form.PROCESS: "process in this role"}
-        name = f"{what} has {vote.of} quorum"
-        role = f"a quorum has sent {vote.of} messages for each {subjects.get(subject.form, f'{what} message')}"
+        name = f"{what} has {vote.declared_name} quorum"
+        role = (
+            f"a quorum has sent {vote.declared_name} messages for each {subjects.get(subject.form, f'{what} message')}"
+        )
         for membership in memberships:
             voters = ir.Comprehension(voter, everyone(voter), membership, everyone(voter).type)
             for is_quorum in _iter_quorum_tests(protocol, owner, voters):
@@ -74,7 +76,9 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
     consequences = [
         effect.statement
         for effect in list_effects(protocol)
-        if any(isinstance(part, ir.Read) and part.variable == members.of for part in walk_nodes(effect.tests))
+        if any(
+            isinstance(part, ir.Read) and part.variable == members.declared_name for part in walk_nodes(effect.tests)
+        )
     ]
     sent = {item.message for item in consequences if isinstance(item, ir.Send | ir.Broadcast)}
     assigned = {item.variable for item in consequences if isinstance(item, ir.Assign)}
@@ -94,7 +98,7 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             for column in (item for item in subject.columns if isinstance(item, ir.Read) and item.variable in assigned):
                 for value in list_mode_values(column):
                     yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
-        elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.of in sent):
+        elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.declared_name in sent):
             # The owner's variables may have changed since, so only its identity and the subject's numbers remain.
             addressed = [condition for (own, _), condition in ties.items() if own == 1]
             for vote in votes:
@@ -109,7 +113,7 @@ def _list_numbers(fact: Fact) -> list[ir.Expression]:
 def _iter_quorum_tests(protocol: Protocol, owner: ir.Local, voters: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
     for definition in protocol.definitions:
-        is_predicate = definition.body.type == BOOL and [item.type for item in definition.parameters] == [voters.type]
+        is_predicate = definition.body.type == BOOL and [local.type for local in definition.parameters] == [voters.type]
         if is_predicate and definition.kind in (None, kind_of(owner.type)):
             yield ir.Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
 
@@ -133,17 +137,19 @@ def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     for effect in effects:
         if isinstance(effect.statement, ir.Assert) and effect.trigger is not None:
             trigger = effect.trigger
-            fact = next(item for item in facts if item.form is Form.MESSAGE and item.of == trigger.message)
+            fact = next(item for item in facts if item.form is Form.MESSAGE and item.declared_name == trigger.message)
             fields: dict[ir.Local, ir.Expression] = dict(
                 zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
             )
             for asserted in conjuncts(effect.statement.condition):
                 if set(list_free_locals(asserted)) <= fields.keys():
                     condition = substitute_self(substitute_locals(asserted, fields), fact.bound[1])
-                    role = f"every {fact.of} satisfies its receiver's assertion"
-                    yield Lemma(fact.quantified(ir.Quantifier.FORALL, condition), f"{fact.of} is valid", role)
+                    role = f"every {fact.declared_name} satisfies its receiver's assertion"
+                    yield Lemma(
+                        fact.quantified(ir.Quantifier.FORALL, condition), f"{fact.declared_name} is valid", role
+                    )
     for fact, other in zip(facts, others, strict=True):
-        for variable in protocol.kind(fact.of).variables if fact.form is Form.PROCESS else ():
+        for variable in protocol.kind(fact.declared_name).variables if fact.form is Form.PROCESS else ():
             if variable.founders:
                 same = equality(*(ir.Read(item.bound[0], variable.name, variable.type) for item in (fact, other)))
                 role = f"all processes have the same {variable.name}"

@@ -68,7 +68,7 @@ class Fact:
 
     Attributes:
         form: Whether it is a process, a message, a set member or a past leader.
-        of: The name of the process kind, the message or the set variable.
+        declared_name: The name of the process kind, the message or the set variable.
         bound: Its variables. The first is its subject: the process, sender, member or past leader. The second is the
             receiver of a message or the owner of a set.
         columns: The values that clauses may compare, starting with the bound processes.
@@ -78,7 +78,7 @@ class Fact:
     """
 
     form: Form
-    of: str
+    declared_name: str
     bound: tuple[ir.Local, ...]
     columns: tuple[ir.Expression, ...]
     flags: tuple[tuple[int, ir.Constant], ...] = ()
@@ -88,7 +88,7 @@ class Fact:
     @property
     def name(self) -> str:
         whose = f"{kind_of(self.bound[1].type)}." if self.form is Form.MEMBER else ""
-        return f"{self.form.value}/{whose}{self.of}"
+        return f"{self.form.value}/{whose}{self.declared_name}"
 
     @property
     def is_map(self) -> bool:
@@ -129,11 +129,15 @@ class Fact:
             case Form.PROCESS:
                 return ir.Quantification(quantifier, first, everyone(first), body)
             case Form.MESSAGE:
-                return ir.MessageQuantification(quantifier, self.of, tuple(others[1:]), first, others[0], body)
+                return ir.MessageQuantification(
+                    quantifier, self.declared_name, tuple(others[1:]), first, others[0], body
+                )
             case Form.MEMBER:
-                held = everyone(first) if self.is_map else ir.Read(others[0], self.of, everyone(first).type)
+                domain = (
+                    everyone(first) if self.is_map else ir.Read(others[0], self.declared_name, everyone(first).type)
+                )
                 return ir.Quantification(
-                    quantifier, others[0], everyone(others[0]), ir.Quantification(quantifier, first, held, body)
+                    quantifier, others[0], everyone(others[0]), ir.Quantification(quantifier, first, domain, body)
                 )
             case Form.LED:
                 return ir.LeaderQuantification(quantifier, first, others[0], body)
@@ -185,21 +189,21 @@ def is_process(column: ir.Expression) -> bool:
     return process_in(column.type) is not None
 
 
-def comparison_sort(of: Type) -> str | None:
+def comparison_sort(type_: Type) -> str | None:
     """Return the sort within which values of a type are compared, or None if clauses ignore the type."""
-    match of:
+    match type_:
         case BoolType() | EnumType():
-            return str(of)
+            return str(type_)
         case OptionType(EnumType() as inner):
             return str(inner)
         case ProcessType(kind) | OptionType(ProcessType(kind)):
             return f"process/{kind}"
         case NatType() | IntType() | NumberType():
-            return NARROW if is_narrow(of) else WIDE
+            return NARROW if is_narrow(type_) else WIDE
         case OptionType() | SetType() | MapType():
             return None
         case _:
-            assert_never(of)
+            assert_never(type_)
 
 
 @lru_cache(maxsize=16)
@@ -211,17 +215,26 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
 
     def iter_reads(process: ir.Local) -> Iterator[ir.Read]:
         variables = protocol.kind(kind_of(process.type)).variables
-        return (ir.Read(process, item.name, item.type) for item in variables if comparison_sort(item.type))
+        return (
+            ir.Read(process, expression.name, expression.type)
+            for expression in variables
+            if comparison_sort(expression.type)
+        )
 
     facts = []
     for kind in protocol.kinds:
         (process,) = bound(("p", ProcessType(kind.name)))
-        conditions = (substitute_self(item, process) for item in list_state_conditions(protocol, kind.name))
+        conditions = (substitute_self(expression, process) for expression in list_state_conditions(protocol, kind.name))
         facts.append(Fact(Form.PROCESS, kind.name, (process,), (process, *iter_reads(process), *conditions)))
     for message in protocol.messages:
         given = bound(("p", ProcessType(message.sender)), ("q", ProcessType(message.receiver)), *message.parameters)
         facts.append(
-            Fact(Form.MESSAGE, message.name, given, tuple(item for item in given if comparison_sort(item.type)))
+            Fact(
+                Form.MESSAGE,
+                message.name,
+                given,
+                tuple(expression for expression in given if comparison_sort(expression.type)),
+            )
         )
     for kind in protocol.kinds:
         for variable in kind.variables:
@@ -238,9 +251,9 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     return tuple(facts)
 
 
-def encode_table_value(value: Value, of: Type) -> int:
+def encode_table_value(value: Value, type_: Type) -> int:
     """Encode a value as a table entry."""
-    inner = of.of if isinstance(of, OptionType) else of
+    inner = type_.of if isinstance(type_, OptionType) else type_
     return NONE if value is None else inner.values.index(value) if isinstance(inner, EnumType) else int(value)
 
 
@@ -267,18 +280,18 @@ def _iter_rows(protocol: Protocol, fact: Fact, sample: Sample) -> Iterator[Seque
 
     match fact.form:
         case Form.PROCESS:
-            for number, values in enumerate(sample.values[fact.of]):
-                stored = [number, *select_columns(fact.of, values)]
+            for number, values in enumerate(sample.values[fact.declared_name]):
+                stored = [number, *select_columns(fact.declared_name, values)]
                 scope = replace(sample.scope, locals={fact.bound[0].identity: number})
                 yield *stored, *(evaluate(condition, scope) for condition in fact.columns[len(stored) :])
         case Form.MESSAGE:
-            for packet in sample.sent[fact.of]:
+            for packet in sample.sent[fact.declared_name]:
                 yield [
                     value for variable, value in zip(fact.bound, packet, strict=True) if comparison_sort(variable.type)
                 ]
         case Form.MEMBER:
             kind = kind_of(fact.bound[1].type)
-            at = [variable.name for variable in protocol.kind(kind).variables].index(fact.of)
+            at = [variable.name for variable in protocol.kind(kind).variables].index(fact.declared_name)
             for number, values in enumerate(sample.values[kind]):
                 for member, *entry in enumerate(values[at]) if fact.is_map else zip(values[at]):
                     yield member, number, *select_columns(kind, values), *entry

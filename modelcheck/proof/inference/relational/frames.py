@@ -61,14 +61,14 @@ DEDUPLICATION_MIN_ROWS = 256
 
 @immutable
 class Literal:
-    """A comparison of two values of a frame, given by index, that allows the orderings in the bit mask `ways`.
+    """A comparison of two values of a frame, given by index, that allows the orderings in the bit mask `orderings`.
 
     A `plain` literal compares a value with a constant, or two processes with each other.
     """
 
     left: int
     right: int
-    ways: int
+    orderings: int
     plain: bool
 
 
@@ -98,7 +98,7 @@ class Frame:
             array(encode_table_value(item.value, item.type) for item in self.constants),
             array(item.left for item in self.literals),
             array(item.right for item in self.literals),
-            array(item.ways for item in self.literals),
+            array(item.orderings for item in self.literals),
         )
 
     def false_in(self, tables: Tables) -> Truths:
@@ -118,7 +118,7 @@ class Frame:
         """Return a literal as an expression, negated unless `holds` is true."""
         literal = self.literals[at]
         left, right = self.values[literal.left], self.values[literal.right]
-        ways = literal.ways if holds else ANY_ORDERING - literal.ways
+        ways = literal.orderings if holds else ANY_ORDERING - literal.orderings
         if right == ir.Constant(True, BOOL):
             return left if ways == EQUAL else ir.Not(left)
         if is_process(left):
@@ -171,7 +171,7 @@ class Clause:
 
 def _rank_conclusion(literal: Literal) -> tuple[bool, bool]:
     """Rank a literal as the conclusion. Plain literals and those that negate to an equation read best as premises."""
-    return literal.ways != LESS | GREATER and not literal.plain, not literal.plain
+    return literal.orderings != LESS | GREATER and not literal.plain, not literal.plain
 
 
 def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
@@ -236,11 +236,11 @@ def _make_frame(
 
 
 def _list_constants(column: ir.Expression, numbers: Sequence[int]) -> list[ir.Constant]:
-    of = column.type
-    if isinstance(of, BoolType):
-        return [ir.Constant(True, of)]
-    if isinstance(of, EnumType):
-        return [ir.Constant(value, of) for value in of.values]
-    if isinstance(of, OptionType):
-        return [ir.Constant(None, of)]
-    return [ir.Constant(value, NAT) for value in numbers] if is_number(of) else []
+    type_ = column.type
+    if isinstance(type_, BoolType):
+        return [ir.Constant(True, type_)]
+    if isinstance(type_, EnumType):
+        return [ir.Constant(value, type_) for value in type_.values]
+    if isinstance(type_, OptionType):
+        return [ir.Constant(None, type_)]
+    return [ir.Constant(value, NAT) for value in numbers] if is_number(type_) else []

@@ -55,7 +55,7 @@ class Inclusion:
         same = [equality(self.witness.columns[other], self.subject.columns[own]) for own, other in self.ties]
         exists = self.witness.quantified(Quantifier.EXISTS, conjoin_expressions(same))
         column = self.subject.columns[self.ties[0][0]]
-        subject = column.variable if isinstance(column, Read) else self.subject.of
+        subject = column.variable if isinstance(column, Read) else self.subject.declared_name
         phrases = {
             Form.MEMBER: f"membership in {subject}",
             Form.MESSAGE: f"the {subject} message",
@@ -65,7 +65,10 @@ class Inclusion:
         if self.witness.form is Form.LED:
             name, role = f"{subject} from leader", f"{phrase} comes from a past or present leader"
         else:
-            name, role = f"{subject} from {self.witness.of}", f"{phrase} requires a matching {self.witness.of} message"
+            name, role = (
+                f"{subject} from {self.witness.declared_name}",
+                f"{phrase} requires a matching {self.witness.declared_name} message",
+            )
         return Lemma(make_universal_implication([self.subject], list(self.premises), exists), name, role)
 
 
@@ -85,17 +88,17 @@ def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
     """Return whether a statement creates a subject, at a time when the witness is known to exist."""
     statement, trigger = effect.statement, effect.trigger
     if witness.form is not Form.LED and (
-        witness.form is not Form.MESSAGE or trigger is None or trigger.message != witness.of
+        witness.form is not Form.MESSAGE or trigger is None or trigger.message != witness.declared_name
     ):
         return False
     if isinstance(statement, Send | Broadcast):
-        return subject.form is Form.MESSAGE and subject.of == statement.message
+        return subject.form is Form.MESSAGE and subject.declared_name == statement.message
     if not isinstance(statement, Assign) or trigger is None:
         return False
     if subject.form is Form.MEMBER:
-        return subject.of == statement.variable and trigger.sender in walk_nodes(statement)
+        return subject.declared_name == statement.variable and trigger.sender in walk_nodes(statement)
     is_stored = statement.value in (trigger.sender, *trigger.parameters) and is_process(statement.value)
-    return subject.form is Form.PROCESS and subject.of == effect.handler.kind and is_stored
+    return subject.form is Form.PROCESS and subject.declared_name == effect.handler.kind and is_stored
 
 
 class _InclusionSearch:
@@ -109,7 +112,9 @@ class _InclusionSearch:
         for first in self._list_first_columns():
             if comparison_sort(self.subject.columns[first].type) == comparison_sort(self.witness.columns[0].type):
                 results = list(self._extend(((first, 0),), 1, self._list_premises(first)))
-                yield from (item for item in results if not any(self._replaces(other, item) for other in results))
+                yield from (
+                    inclusion for inclusion in results if not any(self._replaces(other, inclusion) for other in results)
+                )
 
     def _list_first_columns(self) -> list[int]:
         """Return the subject's columns that may name the process behind the witness."""
@@ -119,7 +124,9 @@ class _InclusionSearch:
             return [0]
         assigned = {effect.statement.variable for effect in self.causes if isinstance(effect.statement, Assign)}
         return [
-            at for at, item in enumerate(self.subject.columns) if isinstance(item, Read) and item.variable in assigned
+            at
+            for at, expression in enumerate(self.subject.columns)
+            if isinstance(expression, Read) and expression.variable in assigned
         ]
 
     def _list_premises(self, first: int) -> list[tuple[tuple[Expression, ...], Truths]]:

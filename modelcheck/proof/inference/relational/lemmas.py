@@ -86,7 +86,7 @@ class _QuorumSet:
 
     kind: str
     variable: str
-    of: SetType
+    set_type: SetType
     definition: str
     messages: tuple[str, ...]
 
@@ -100,7 +100,7 @@ def _describe_column(fact: Fact, column: ir.Expression) -> str:
     return (
         _get_column_name(column)
         if isinstance(column, ir.Read)
-        else f"{_get_column_name(column)} of {fact.of or 'who has led'}"
+        else f"{_get_column_name(column)} of {fact.declared_name or 'who has led'}"
     )
 
 
@@ -132,12 +132,16 @@ def iter_ownership_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     """Yield lemmas stating that a number is 0 or one that a process computes from an input and its identity."""
     for kind, ballots in _find_computed_ballots(protocol):
         for fact in list_fact_types(protocol):
-            processes = [item for item in fact.bound if item.type == ProcessType(kind) and fact.form is not Form.MEMBER]
+            processes = [
+                expression
+                for expression in fact.bound
+                if expression.type == ProcessType(kind) and fact.form is not Form.MEMBER
+            ]
             for who, column in product(
-                processes, (item for item in fact.columns if comparison_sort(item.type) == WIDE)
+                processes, (expression for expression in fact.columns if comparison_sort(expression.type) == WIDE)
             ):
                 is_own = disjoin_expressions(
-                    [equality(column, substitute_self(item, who)) for item in (ZERO, *ballots)]
+                    [equality(column, substitute_self(expression, who)) for expression in (ZERO, *ballots)]
                 )
                 called = _describe_column(fact, column)
                 yield Lemma(
@@ -176,10 +180,12 @@ def _iter_column_pairs(protocol: Protocol) -> Iterator[ColumnPair]:
     """Yield the pairs of columns of a process or message that may belong together, such as a ballot and a value."""
     for at, fact in enumerate(list_fact_types(protocol)):
         if fact.form in (Form.PROCESS, Form.MESSAGE):
-            held = list(enumerate(fact.columns))[1 if fact.form is Form.PROCESS else 2 :]
-            numbers = [place for place, column in held if comparison_sort(column.type) == WIDE]
+            indexed_columns = list(enumerate(fact.columns))[1 if fact.form is Form.PROCESS else 2 :]
+            numbers = [place for place, column in indexed_columns if comparison_sort(column.type) == WIDE]
             values = [
-                place for place, column in held if comparison_sort(column.type) not in (WIDE, comparison_sort(BOOL))
+                place
+                for place, column in indexed_columns
+                if comparison_sort(column.type) not in (WIDE, comparison_sort(BOOL))
             ]
             yield from (ColumnPair(at, number, value) for number, value in product(numbers, values))
 
@@ -236,7 +242,7 @@ def _require_second_process(protocol: Protocol, fact: Fact, other: Fact, exists:
     if fact.form is not Form.PROCESS or other.form is not Form.MESSAGE or other.bound[1].type != who.type:
         return exists
     sent = walk_nodes(protocol.routines)
-    if not any(isinstance(node, ir.Broadcast) and node.message == other.of for node in sent):
+    if not any(isinstance(node, ir.Broadcast) and node.message == other.declared_name for node in sent):
         return exists
     another = ir.Local(UNBOUND_IDENTITY - 1, "o", who.type)
     body = ir.Logical(ir.Connective.IMPLIES, _make_inequality(another, who), exists)
@@ -249,11 +255,11 @@ def has_paxos_acceptors(protocol: Protocol) -> bool:
     for handler in protocol.handlers:
         if isinstance(handler.event, ir.OnMessage):
             parts = list(walk_nodes(handler.body))
-            kept = (
+            stored = (
                 node.value for node in parts if isinstance(node, ir.Assign) and node.value in handler.event.parameters
             )
             # A process that is stored with a number is part of a ballot, not a value.
-            sorts = {comparison_sort(node.type) for node in kept if not is_process(node)} - {None}
+            sorts = {comparison_sort(node.type) for node in stored if not is_process(node)} - {None}
             if {WIDE} < sorts and any(
                 isinstance(node, ir.Send | ir.Broadcast) and node.message in gathered for node in parts
             ):
@@ -275,29 +281,29 @@ def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
     for call in walk_nodes(protocol.routines):
         if not isinstance(call, ir.Apply) or call.definition not in systems:
             continue
-        for held in walk_nodes(call.arguments):
-            if isinstance(held, ir.Read) and isinstance(held.type, SetType) and isinstance(held.process, ir.Self):
+        for read in walk_nodes(call.arguments):
+            if isinstance(read, ir.Read) and isinstance(read.type, SetType) and isinstance(read.process, ir.Self):
                 gathered = (
                     handler.event.message
                     for handler in protocol.handlers
                     if isinstance(handler.event, ir.OnMessage)
                     for node in walk_nodes(handler.body)
-                    if isinstance(node, ir.Assign) and node.variable == held.variable
+                    if isinstance(node, ir.Assign) and node.variable == read.variable
                     if handler.event.sender in walk_nodes(node.value)
                 )
-                kind = held.process.type.kind
+                kind = read.process.type.kind
                 messages = tuple(dict.fromkeys(gathered))
-                counts.append(_QuorumSet(kind, held.variable, held.type, call.definition, messages))
+                counts.append(_QuorumSet(kind, read.variable, read.type, call.definition, messages))
     return list(dict.fromkeys(counts))
 
 
 def iter_quorum_reached_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     """Yield lemmas stating that a collected set is a quorum once its process has set some variable."""
     for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
-        if fact.form is not Form.PROCESS or fact.of != count.kind:
+        if fact.form is not Form.PROCESS or fact.declared_name != count.kind:
             continue
-        enough = ir.Apply(count.definition, None, (ir.Read(fact.bound[0], count.variable, count.of),), BOOL)
-        for column in (item for item in fact.columns if isinstance(item, ir.Read)):
+        enough = ir.Apply(count.definition, None, (ir.Read(fact.bound[0], count.variable, count.set_type),), BOOL)
+        for column in (expression for expression in fact.columns if isinstance(expression, ir.Read)):
             values = column.type.values if isinstance(column.type, EnumType) else ()
             for done in [
                 equality(column, ir.Constant(value, column.type)) for value in values
@@ -325,7 +331,7 @@ def iter_superseded_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[L
         _make_inequality(value, newer.columns[origin.value]),
     ]
     for count in find_quorum_sets(protocol):
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
         for answered, held in product(
             _iter_answer_conditions(protocol, count, member, older, number), _find_guard_variables(protocol, count)
         ):
@@ -370,7 +376,7 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
     for count, fact in product(find_quorum_sets(protocol), list_fact_types(protocol)):
         if source.form is not Form.MESSAGE or fact.form is not Form.PROCESS:
             continue
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
         for answered, column in product(
             _iter_answer_conditions(protocol, count, member, source, number), fact.columns[1:]
         ):
@@ -379,7 +385,8 @@ def iter_chosen_value_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator
                     [equality(value, column), _make_quorum_condition(count, member, disjoin_expressions(answered))]
                 )
                 exists = _require_second_process(protocol, fact, source, source.quantified(ir.Quantifier.EXISTS, both))
-                role = f"{_get_column_name(column)} comes from a {source.of} that a {count.definition} has answered"
+                column_name = _get_column_name(column)
+                role = f"{column_name} comes from a {source.declared_name} that a {count.definition} has answered"
                 yield Lemma(
                     make_universal_implication([fact], _differs_from_initial(protocol, column), exists),
                     f"{_get_column_name(column)} was chosen",
@@ -396,20 +403,20 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
     """
     source = list_fact_types(protocol)[origin.fact]
     for count in find_quorum_sets(protocol) if source.form is Form.MESSAGE else ():
-        member = ir.Local(UNBOUND_IDENTITY, "m", count.of.of)
+        member = ir.Local(UNBOUND_IDENTITY, "m", count.set_type.of)
         number = source.columns[origin.number]
         for held in _find_guard_variables(protocol, count):
             enough = _make_quorum_condition(
                 count, member, ir.Compare(ir.Comparison.GREATER_EQUAL, substitute_self(held, member), number)
             )
             role = f"a {count.definition} has reached the {_describe_column(source, number)}"
-            yield Lemma(make_universal_implication([source], [], enough), f"{source.of} is backed", role)
+            yield Lemma(make_universal_implication([source], [], enough), f"{source.declared_name} is backed", role)
         fact = next(
             candidate
             for candidate in list_fact_types(protocol)
-            if candidate.form is Form.PROCESS and candidate.of == count.kind
+            if candidate.form is Form.PROCESS and candidate.declared_name == count.kind
         )
-        gathered = ir.Read(fact.bound[0], count.variable, count.of)
+        gathered = ir.Read(fact.bound[0], count.variable, count.set_type)
         for column in fact.columns:
             for _, answered in _iter_answer_conditions(protocol, count, member, fact, column):
                 itself = [_make_inequality(member, fact.bound[0])] if _counts_itself(protocol, count) else []
@@ -427,13 +434,15 @@ def iter_support_lemmas(protocol: Protocol, origin: ColumnPair) -> Iterator[Lemm
 
 
 def _make_quorum_condition(count: _QuorumSet, member: ir.Local, condition: ir.Expression) -> ir.Expression:
-    return ir.Apply(count.definition, None, (ir.Comprehension(member, everyone(member), condition, count.of),), BOOL)
+    return ir.Apply(
+        count.definition, None, (ir.Comprehension(member, everyone(member), condition, count.set_type),), BOOL
+    )
 
 
 def _counts_itself(protocol: Protocol, count: _QuorumSet) -> bool:
     assigned = find_nodes(protocol.routines, ir.Assign)
     given = (part for node in assigned if node.variable == count.variable for part in walk_nodes(node.value))
-    return any(isinstance(part, ir.SetOf) and ir.Self(count.of.of) in part.elements for part in given)
+    return any(isinstance(part, ir.SetOf) and ir.Self(count.set_type.of) in part.elements for part in given)
 
 
 def _iter_answer_conditions(
@@ -444,10 +453,10 @@ def _iter_answer_conditions(
     if kind_of(whose.type) != count.kind:
         return
     if origin.form is Form.PROCESS:
-        own: list[ir.Expression] = [ir.Member(member, ir.Read(whose, count.variable, count.of))]
+        own: list[ir.Expression] = [ir.Member(member, ir.Read(whose, count.variable, count.set_type))]
     else:
         own = [equality(member, whose)] if _counts_itself(protocol, count) else []
-    answers = {fact.of: fact for fact in list_fact_types(protocol, 2) if fact.form is Form.MESSAGE}
+    answers = {fact.declared_name: fact for fact in list_fact_types(protocol, 2) if fact.form is Form.MESSAGE}
     for handler in protocol.handlers:
         if isinstance(handler.event, ir.OnMessage) and handler.event.message in count.messages:
             answer = answers[handler.event.message]

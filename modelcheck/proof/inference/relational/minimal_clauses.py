@@ -31,7 +31,7 @@ class MinimalClauses:
         self._refuted = np.zeros((len(self._plain), count + 1, count + 1), dtype=np.bool_)
         """For a plain literal and two others, whether they have been false together."""
         sides = np.array([*(literal.left * 1000 + literal.right for literal in literals), -1])
-        ways = np.array([*(literal.ways for literal in literals), 0])
+        ways = np.array([*(literal.orderings for literal in literals), 0])
         self._alike = sides[:, None] == sides[None, :]
         self._weaker, self._stronger = np.nonzero(self._alike & (ways[None, :] & ~ways[:, None] == 0))
         differ = self._weaker != self._stronger

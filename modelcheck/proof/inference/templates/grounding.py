@@ -53,7 +53,7 @@ class Grounding:
             chosen = list(map(tuple, assignments[:, list(map(variables_in_order.index, atom.mentioned))].tolist()))
             for values in dict.fromkeys(chosen):
                 if -1 not in values and (atom.key, values) not in positions:
-                    self.atoms.append((atom, tuple(values[atom.mentioned.index(item)] for item in atom.variables)))
+                    self.atoms.append((atom, tuple(values[atom.mentioned.index(local)] for local in atom.variables)))
                     positions[atom.key, values] = 2 * len(self.atoms)
             column = np.array([positions.get((atom.key, values), 0) for values in chosen])
             columns += [column, column + 1]

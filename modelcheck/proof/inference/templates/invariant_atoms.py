@@ -72,23 +72,23 @@ def _iter_locations(
                 continue
             for key in processes:
                 if key.type == variable.type.key:
-                    of = variable.type.value
-                    at = ir.Entry(place, key, of)
-                    yield at, of, (process, key), lambda s, v, k=kind, i=index: s.values[k][v[0]][i][v[1]]  # type: ignore[misc]
+                    type_ = variable.type.value
+                    at = ir.Entry(place, key, type_)
+                    yield at, type_, (process, key), lambda s, v, k=kind, i=index: s.values[k][v[0]][i][v[1]]  # type: ignore[misc]
 
 
 def _iter_state_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> Iterator[Atom]:
-    for place, of, variables, read in _iter_locations(protocol, processes):
-        match of:
+    for place, type_, variables, read in _iter_locations(protocol, processes):
+        match type_:
             case types.BoolType():
                 yield Atom(place, variables, lambda s, v, r=read: bool(r(s, v)))  # type: ignore[misc]
             case types.EnumType(values):
                 for value in values:
-                    is_value = equality(place, ir.Constant(value, of))
+                    is_value = equality(place, ir.Constant(value, type_))
                     yield Atom(is_value, variables, lambda s, v, r=read, c=value: r(s, v) == c)  # type: ignore[misc]
             case types.OptionType(inner):
                 yield Atom(
-                    equality(place, ir.Constant(None, of)),
+                    equality(place, ir.Constant(None, type_)),
                     variables,
                     lambda s, v, r=read: r(s, v) is None,  # type: ignore[misc]
                 )
@@ -104,14 +104,14 @@ def _iter_state_atoms(protocol: Protocol, processes: tuple[ir.Local, ...]) -> It
             case types.NatType() | types.IntType() | types.NumberType() | types.ProcessType() | types.MapType():
                 pass
             case _:
-                assert_never(of)
+                assert_never(type_)
 
 
 def _number_atoms(protocol: Protocol, processes: tuple[ir.Local, ...], numbers: tuple[ir.Local, ...]) -> Iterator[Atom]:
     places = [
-        _NumericTerm(place, variables, read, is_narrow(of), _get_reset_value(protocol, place))
-        for place, of, variables, read in _iter_locations(protocol, processes)
-        if types.is_number(of)
+        _NumericTerm(place, variables, read, is_narrow(type_), _get_reset_value(protocol, place))
+        for place, type_, variables, read in _iter_locations(protocol, processes)
+        if types.is_number(type_)
     ]
     terms = [*(_NumericTerm(local, (local,), lambda _, v: v[0]) for local in numbers), *places]
     compared = sorted(find_compared_constants(protocol))

@@ -44,14 +44,14 @@ def find_self_sent_messages(protocol: Protocol) -> frozenset[str]:
     ends = {message.name: message.sender == message.receiver for message in protocol.messages}
     self_sent: frozenset[str] = frozenset()
     while True:
-        more = frozenset(
+        extended = frozenset(
             send.message
             for send, event in sends
             if ends[send.message] and (event is None or send.receiver != event.sender or event.message in self_sent)
         )
-        if more == self_sent:
+        if extended == self_sent:
             return self_sent
-        self_sent = more
+        self_sent = extended
 
 
 def message_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> Iterator[Atom]:
@@ -60,7 +60,7 @@ def message_atoms(protocol: Protocol, processes: tuple[Local, ...], numbers: tup
         for sender, receiver in product(processes, (*processes, None)):
             if kind_of(sender.type) != message.sender or (receiver and kind_of(receiver.type) != message.receiver):
                 continue
-            if receiver is None and not any(isinstance(of, types.ProcessType) for _, of in message.parameters):
+            if receiver is None and not any(isinstance(type_, types.ProcessType) for _, type_ in message.parameters):
                 continue  # The receiver is a wildcard only if the message names a process.
             if receiver is sender and message.name not in own:
                 continue
@@ -97,39 +97,39 @@ def duplicate_message_atoms(protocol: Protocol, processes: tuple[Local, ...]) ->
             ends = (kind_of(sender.type), kind_of(receiver.type))
             if ends == (message.sender, message.receiver) and (sender is not receiver or message.name in own):
                 yield _make_duplicate_atom(message, sender, receiver)
-                for at, (_, of) in enumerate(message.parameters):
+                for at, (_, type_) in enumerate(message.parameters):
                     yield from (
                         _make_duplicate_atom(message, sender, receiver, (at, process))
                         for process in processes
-                        if process.type == of
+                        if process.type == type_
                     )
 
 
 def _carries_number(message: Message) -> bool:
-    return any(types.is_number(of) for _, of in message.parameters)
+    return any(types.is_number(type_) for _, type_ in message.parameters)
 
 
-def _can_bind_number(message: Message, of: types.Type) -> bool:
+def _can_bind_number(message: Message, type_: types.Type) -> bool:
     """Return whether a number variable may stand for an argument. Narrow ones are skipped if there is a wide one."""
-    return types.is_number(of) and (
-        not is_narrow(of) or all(is_narrow(o) for _, o in message.parameters if types.is_number(o))
+    return types.is_number(type_) and (
+        not is_narrow(type_) or all(is_narrow(o) for _, o in message.parameters if types.is_number(o))
     )
 
 
 def _list_fillings(message: Message, processes: tuple[Local, ...], numbers: tuple[Local, ...]) -> list[list[Filling]]:
     """Return the possible patterns of each argument, starting with the wildcard."""
     ranges: list[list[Filling]] = []
-    for _, of in message.parameters:
-        match of:
+    for _, type_ in message.parameters:
+        match type_:
             case types.BoolType():
-                ranges.append([None, Constant(True, of), Constant(False, of)])
+                ranges.append([None, Constant(True, type_), Constant(False, type_)])
             case types.EnumType(values):
-                ranges.append([None, *(Constant(value, of) for value in values)])
+                ranges.append([None, *(Constant(value, type_) for value in values)])
             case types.ProcessType():
-                ranges.append([None, *(p for p in processes if p.type == of)])
+                ranges.append([None, *(p for p in processes if p.type == type_)])
             case types.OptionType(types.ProcessType() as inner):
-                ranges.append([None, Constant(None, of), *(p for p in processes if p.type == inner)])
-            case _ if _can_bind_number(message, of):
+                ranges.append([None, Constant(None, type_), *(p for p in processes if p.type == inner)])
+            case _ if _can_bind_number(message, type_):
                 ranges.append([None, *numbers])
             case (
                 types.NatType()
@@ -141,7 +141,7 @@ def _list_fillings(message: Message, processes: tuple[Local, ...], numbers: tupl
             ):
                 ranges.append([None])
             case _:
-                assert_never(of)
+                assert_never(type_)
     return ranges
 
 
@@ -185,7 +185,7 @@ def _make_in_flight_atom(
     message: Message, sender: Local | None, receiver: Local | None, pattern: tuple[Filling, ...]
 ) -> Atom:
     """Build the atom stating that a message matching the pattern is in flight."""
-    arguments = tuple(Local(-1000 - i, name, of) for i, (name, of) in enumerate(message.parameters))
+    arguments = tuple(Local(-1000 - i, name, type_) for i, (name, type_) in enumerate(message.parameters))
     origin = Local(-1100, "sender", types.ProcessType(message.sender))
     target = Local(-1101, "receiver", types.ProcessType(message.receiver))
     conditions = [equality(origin, sender)] if sender is not None else []
@@ -218,7 +218,8 @@ def _make_duplicate_atom(
     message: Message, sender: Local, receiver: Local, naming: tuple[int, Local] | None = None
 ) -> Atom:
     arguments, others = (
-        tuple(Local(first - i, name, of) for i, (name, of) in enumerate(message.parameters)) for first in (-1000, -1050)
+        tuple(Local(first - i, name, type_) for i, (name, type_) in enumerate(message.parameters))
+        for first in (-1000, -1050)
     )
     origin = Local(-1100, "sender", types.ProcessType(message.sender))
     target = Local(-1101, "receiver", types.ProcessType(message.receiver))
@@ -276,15 +277,19 @@ def _make_order_atom(
     second_number: Local | None,
 ) -> Atom:
     """Build the atom stating that `first`, carrying `first_number`, is ahead of `second`, carrying `second_number`."""
-    arguments = tuple(Local(-1000 - i, name, of) for i, (name, of) in enumerate(first.parameters))
-    later = tuple(Local(-1050 - i, f"{name}_later", of) for i, (name, of) in enumerate(second.parameters))
+    arguments = tuple(Local(-1000 - i, name, type_) for i, (name, type_) in enumerate(first.parameters))
+    later = tuple(Local(-1050 - i, f"{name}_later", type_) for i, (name, type_) in enumerate(second.parameters))
     origin = Local(-1100, "sender", types.ProcessType(first.sender))
     target = Local(-1101, "receiver", types.ProcessType(first.receiver))
     conditions = [equality(origin, sender), equality(target, receiver)]
     places = [0, 1]
     filled: list[tuple[Filling, ...]] = []
     for message, parameters, number in ((first, arguments, first_number), (second, later, second_number)):
-        at = next((i for i, (_, of) in enumerate(message.parameters) if types.is_number(of)), None) if number else None
+        at = (
+            next((i for i, (_, type_) in enumerate(message.parameters) if types.is_number(type_)), None)
+            if number
+            else None
+        )
         if at is not None and number is not None:
             conditions.append(equality(parameters[at], number))
             places.append((2 if parameters is arguments else 2 + len(arguments)) + at)

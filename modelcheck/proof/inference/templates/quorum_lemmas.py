@@ -24,10 +24,10 @@ def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     who, token = ir.Local(WHO, "n", ProcessType(leader.kind)), ir.Local(TOKEN, "t", NAT)
     for definition in protocol.definitions:
         if definition.kind is None and definition.name.partition(":")[0] == "quorum":
-            of = definition.parameters[0].type
-            assert isinstance(of, SetType)
-            voter_sets = list(_iter_voter_sets(protocol, of, who, token))
-            if leader.elected_by is not None and leader.elected_by.type == of:
+            type_ = definition.parameters[0].type
+            assert isinstance(type_, SetType)
+            voter_sets = list(_iter_voter_sets(protocol, type_, who, token))
+            if leader.elected_by is not None and leader.elected_by.type == type_:
                 # Replace the leader's current token with the token that it led with.
                 voter_sets.insert(0, substitute_self(substitute_part(leader.elected_by, leader.token, token), who))
             for voters in voter_sets:
@@ -37,12 +37,12 @@ def iter_quorum_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 yield Lemma(claim, "leader has quorum", "a quorum supports each past or present leader", is_deep=True)
 
 
-def _iter_voter_sets(protocol: Protocol, of: SetType, who: ir.Local, token: ir.Local) -> Iterator[ir.Expression]:
+def _iter_voter_sets(protocol: Protocol, type_: SetType, who: ir.Local, token: ir.Local) -> Iterator[ir.Expression]:
     """Yield, for each atom, the set of processes that satisfy it, with and without `who`."""
-    member = ir.Local(MEMBER, "m", of.of)
+    member = ir.Local(MEMBER, "m", type_.of)
     for atom in build_atoms(protocol, (who, member), (token,)):
         if member in atom.variables:
-            yield ir.Comprehension(member, ir.Everyone(of), atom.expression, of)
+            yield ir.Comprehension(member, ir.Everyone(type_), atom.expression, type_)
             if who.type == member.type:
                 with_leader = ir.Logical(ir.Connective.OR, equality(member, who), atom.expression)
-                yield ir.Comprehension(member, ir.Everyone(of), with_leader, of)
+                yield ir.Comprehension(member, ir.Everyone(type_), with_leader, type_)

@@ -92,15 +92,17 @@ class TemplateClauses(ClauseSource):
             sizes = {kind: len(everyone) for kind, everyone in settings[size].processes.items()}
             led = [sample for sample in samples if sample.led]
             checked = led[:: len(led) // LEMMA_SAMPLES + 1]
-            held = [all(evaluate(lemma.expression, sample.scope) for sample in checked) for lemma in lemmas]
-            return len(samples), [list_sampled_rows(shape, sizes, samples) for shape in self._trackers], held
+            lemma_holds = [all(evaluate(lemma.expression, sample.scope) for sample in checked) for lemma in lemmas]
+            return len(samples), [list_sampled_rows(shape, sizes, samples) for shape in self._trackers], lemma_holds
 
         cache_key = "sampled rows", settings, singletons, has_history, effort, tolerates_loss
         results = map_distributed(sample_size, sorted(settings, reverse=True), run, cache_key)
         for _, rows, _ in results:
             self.restore(rows)
         self.sample_count = sum(count for count, _, _ in results)
-        self.lemmas = [lemma for at, lemma in enumerate(lemmas) if all(held[at] for _, _, held in results)]
+        self.lemmas = [
+            lemma for at, lemma in enumerate(lemmas) if all(lemma_holds[at] for _, _, lemma_holds in results)
+        ]
         highest_cost = max((shape.longest + 2 * len(shape.numbers[:1]) + 1 for shape in shapes), default=0)
         self.ranks = [rank for rank in Rank if rank <= max(highest_cost - CHEAP_COST, Rank.JOINED)]
 
@@ -125,7 +127,7 @@ class TemplateClauses(ClauseSource):
             for problem in tracker.list_problems(self._encoded[shape, state].read_rows(model, has_renamings=False))
         ]
         for cost in range(1, rank + CHEAP_COST + 1):
-            if clauses := [item for tracker, *problem in problems for item in tracker.solve(cost, *problem)]:
+            if clauses := [candidate for tracker, *problem in problems for candidate in tracker.solve(cost, *problem)]:
                 return list(dict.fromkeys(clauses))
         return []
 

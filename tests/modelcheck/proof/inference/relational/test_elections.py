@@ -54,19 +54,19 @@ def test_state_conditions_include_the_specs_own_tests_of_sets():
 
 
 def test_each_sent_combination_of_flags_is_a_fact_type():
-    facts = [fact for fact in list_all_fact_types(load_election("kraft")) if fact.of == "vote_request"]
+    facts = [fact for fact in list_all_fact_types(load_election("kraft")) if fact.declared_name == "vote_request"]
     assert [[constant.value for _, constant in fact.flags] for fact in facts] == [[], [True], [False]]
 
 
 def test_flag_that_no_receiver_tests_is_ignored():
     protocol = load_election("etcd_raft", (" and (transfer or lead == none)", ""))
-    assert [fact.flags for fact in list_all_fact_types(protocol) if fact.of == "vote_req"] == [()]
+    assert [fact.flags for fact in list_all_fact_types(protocol) if fact.declared_name == "vote_req"] == [()]
 
 
 @pytest.mark.parametrize(("name", "joined"), [("request_id", [("vote", "request_vote")]), ("kraft", [])])
 def test_only_a_reply_that_omits_a_number_is_joined_with_its_request(name, joined):
     facts = list_all_fact_types(load_election(name))
-    assert [(fact.of, fact.request.of) for fact in facts if fact.request is not None] == joined
+    assert [(fact.declared_name, fact.request.declared_name) for fact in facts if fact.request is not None] == joined
 
 
 @pytest.mark.parametrize("name", ["kraft", "request_id"])
@@ -83,7 +83,7 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
     protocol, samples = load_election("kraft"), sample_election("kraft")
     inclusions = list(find_inclusions(protocol, build_tables(protocol, samples)))
     assert all(evaluate(item.lemma.expression, sample.scope) for item in inclusions for sample in samples[::10])
-    counted = [item for item in inclusions if item.subject.of == "granted" and item.witness.flags]
+    counted = [item for item in inclusions if item.subject.declared_name == "granted" and item.witness.flags]
     by_flags = {tuple(constant.value for _, constant in item.witness.flags): item for item in counted}
     assert "q.state == candidate" in map(show, by_flags[False, True].premises)
 

@@ -41,7 +41,7 @@ leader if quorum(votes) with token (1, self)
 )
 def test_clauses_about_compound_fields_are_printed_as_valid_text(variable_type, initial):
     protocol = make_election(variable_type, initial)
-    frames = [frame for frame in build_frames(protocol) if frame.facts[0].of == "vote"]
+    frames = [frame for frame in build_frames(protocol) if frame.facts[0].declared_name == "vote"]
     clauses = tuple(Clause(frame, (len(frame.literals) - 1,)) for frame in frames)
     printed = phrase_invariant(protocol, Invariant(clauses, {}), frozenset()).declarations
     parsed = append_clauses(protocol, printed).properties
@@ -64,7 +64,7 @@ def test_invariant_that_cannot_be_printed_leaves_the_proof_to_the_other_search(m
 
 def test_message_with_many_flags_is_not_split_into_roles():
     protocol = make_election("map from 0..11 to bool", "false", guard="x == data")
-    assert [fact.flags for fact in list_all_fact_types(protocol) if fact.of == "vote"] == [()]
+    assert [fact.flags for fact in list_all_fact_types(protocol) if fact.declared_name == "vote"] == [()]
 
 
 def test_spec_with_too_many_possible_clauses_is_refused_before_they_are_stored():
