@@ -51,7 +51,7 @@ def create_tcp_transport(
     broken: Broken,
     noted: Noted,
     random: Random,
-    met: PeerRegistry,
+    registry: PeerRegistry,
     greetings: Callable[[], tuple[bytes, ...]],
     strangers: Callable[[], frozenset[Name]],
     established: Callable[[Name, bool], None],
@@ -80,7 +80,7 @@ def create_tcp_transport(
         tls=files,
         insecure=config.insecure,
         noted=noted,
-        met=met,
+        registry=registry,
         greetings=greetings,
         established=established,
     )

@@ -79,7 +79,7 @@ class Counts:
     unreadable: int = 0
     stores: Durations = field(default_factory=lambda: Durations(STORE_BOUNDS))
     elections: Elections = field(default_factory=Elections)
-    hastened: int = 0
+    shortened_timers: int = 0
 
 
 class LeadershipTime:

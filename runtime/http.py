@@ -144,8 +144,8 @@ def _check_readiness(node: Node) -> Answer:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", b"the disk is not responding\n"
     if (rejoining := node.status().rejoining) is not None:
         return HTTPStatus.SERVICE_UNAVAILABLE, "text/plain", f"{rejoining.reason}\n".encode()
-    leader = node.telling.leader()
-    unsure = node.telling.explain_uncertainty()
+    leader = node.announcer.leader()
+    unsure = node.announcer.explain_uncertainty()
     if leader is not None:
         return HTTPStatus.OK, "text/plain", f"{leader.node} is the leader\n".encode()
     if unsure is not None:
@@ -155,7 +155,7 @@ def _check_readiness(node: Node) -> Answer:
 
 def _report_leader(node: Node) -> Answer:
     """Report who the leader is, with status 200 only on the leader, so that a load balancer routes requests there."""
-    leader = node.telling.leader()
+    leader = node.announcer.leader()
     leads = node.token() is not None and leader is not None and leader.node == str(node.settings.me)
     status = HTTPStatus.OK if leads else HTTPStatus.SERVICE_UNAVAILABLE
     return status, "application/json", _encode_json(leader and {"leads": leads, **msgspec.to_builtins(leader)})

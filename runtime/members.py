@@ -129,7 +129,7 @@ async def _handle_request(
 
 
 def _format_members(node: Node, electorate: MembershipManager) -> str:
-    leader = node.telling.leader()
+    leader = node.announcer.leader()
     lines = []
     for member in electorate.members():
         address = node.settings.addresses.get(member)

@@ -56,7 +56,7 @@ def _collect_leadership(node: Node) -> Iterator[Metric]:
         "The fencing token if this node has won an election, even before a quorum confirms it; otherwise 0.",
         replica.token or 0,
     )
-    leaders = node.telling.leaders
+    leaders = node.announcer.leaders
     yield _gauge(
         "leader_known", "1 if this node knows which node is the leader, otherwise 0.", leaders.get_leader() is not None
     )
@@ -110,7 +110,7 @@ def _collect_steps(node: Node) -> Iterator[Metric]:
     yield _counter("messages_unreadable", "Messages from members that could not be decoded.", counts.unreadable)
     yield _histogram("store_seconds", "Latency of writing the durable state to disk.", counts.stores)
     yield _counter(
-        "hints", "Timers that were shortened because a peer's process died (fast failover).", counts.hastened
+        "hints", "Timers that were shortened because a peer's process died (fast failover).", counts.shortened_timers
     )
 
 

@@ -111,7 +111,7 @@ class Node:
         self.on_renewal: Callable[[int, float], None] = lambda _, __: None
         """Receives the token and the end of confirmed leadership, whenever that may have moved."""
         self._failed = failed
-        self.telling = LeaderAnnouncer(settings, replica, transport, self._loop)
+        self.announcer = LeaderAnnouncer(settings, replica, transport, self._loop)
         self.electorate: MembershipManager | None = None
         """Manages membership changes. None if membership is fixed."""
 
@@ -254,8 +254,8 @@ class Node:
             self.explain_failure(),
             time.monotonic() - self._started_at,
             process.spec[0],
-            self.telling.leader(),
-            self.telling.leaders.change,
+            self.announcer.leader(),
+            self.announcer.leaders.change,
             len(self._overdue),
             self.transport.certificate,
             exclusive=self.describe_exclusivity(),
@@ -439,7 +439,7 @@ class Node:
                 self.settings.me,
                 f"became the leader (token {token})" if token is not None else "is no longer the leader",
             )
-            self.telling.announce_change(token)
+            self.announcer.announce_change(token)
             self._changed.set()
             self._changed = asyncio.Event()
             self._notify_callbacks(token)

@@ -81,19 +81,19 @@ def is_promise(name: str) -> bool:
 
 
 class Promises:
-    """A view of a store that shows only the protocol's fields. `made` is true once any of them has been stored."""
+    """A view of a store that shows only the protocol's fields. `is_stored` is true once any of them has been stored."""
 
-    def __init__(self, store: DurableStore, *, made: bool) -> None:
+    def __init__(self, store: DurableStore, *, is_stored: bool) -> None:
         self._store = store
         self.close = store.close
-        self.made = made
+        self.is_stored = is_stored
 
     def load(self) -> dict[str, bytes]:
         return {name: value for name, value in self._store.load().items() if is_promise(name)}
 
     def store(self, changed: Mapping[str, bytes]) -> None:
         self._store.store(changed)
-        self.made = True
+        self.is_stored = True
 
 
 class PeerRegistry:
@@ -120,7 +120,7 @@ class PeerRegistry:
         self._path, self._tell, self._stop = path, tell, stop
         self._members_change = process.founders is not None
         fields = store.load()
-        self.promises = Promises(store, made=any(map(is_promise, fields)))
+        self.promises = Promises(store, is_stored=any(map(is_promise, fields)))
         stored = STATES.decode(fields[ROW]) if ROW in fields else States(UNRECORDED_BIRTH)
         self._stored_birth = stored.birth
         self.birth = stored.birth if process.durable and not process.loses_disks else None
@@ -128,7 +128,7 @@ class PeerRegistry:
         self.known = {Name(kind, number): birth for kind, number, birth in stored.met}
         """The births of the nodes that this node or a peer has met. Updated in place."""
         self._confirmed = {Name(kind, number) for kind, number in stored.confirmed}
-        self._is_blank = self.birth is not None and ROW in fields and not self.promises.made
+        self._is_blank = self.birth is not None and ROW in fields and not self.promises.is_stored
         self._announced_births: dict[Name, int | None] = {}
         self._buffered: deque[tuple[Name, bytes]] | None = (
             deque(maxlen=MAX_BUFFERED_MESSAGES) if self._is_blank else None
@@ -198,7 +198,7 @@ class PeerRegistry:
         record it.
         """
         states = self._build_states(self.birth)
-        if self.birth is not None and self.promises.made:
+        if self.birth is not None and self.promises.is_stored:
             states = States(self.birth, (*states.met, (*self._me, self.birth)))
         return msgspec.msgpack.encode(states)
 

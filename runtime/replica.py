@@ -315,7 +315,7 @@ class Replica:
     def died(self, peer: Name) -> None:
         """Handle a hint that `peer` has died, by expiring early the timers that wait only for that peer."""
         if self._token is None and self.failure is None:
-            self.counts.hastened += self._failover.handle_death(peer, self._now())
+            self.counts.shortened_timers += self._failover.handle_death(peer, self._now())
 
     def _timeout_writes_disk(self, timer: str) -> bool:
         """Return whether firing `timer` now would change durable state, as when a candidate votes for itself."""

@@ -100,7 +100,7 @@ class Wiring:
             lambda: self.node.look(),
             fail,
             record,
-            lambda timer: self.node.telling.leaders.record_timeout(timer),
+            lambda timer: self.node.announcer.leaders.record_timeout(timer),
             get_suspended_seconds,
             self._find_connected_peers,
             lease,
@@ -144,7 +144,7 @@ class Wiring:
     def _receive(self, sender: Name, payload: bytes) -> None:
         if self.ages.is_older(sender):
             return
-        self.node.telling.leaders.record_message(sender)
+        self.node.announcer.leaders.record_message(sender)
         if not self.replica.received(sender, payload):
             raise MalformedPayloadError
         if self.mode is not None and self.mode.old_peers and sender.kind == self._process.kind:
@@ -191,7 +191,7 @@ class Wiring:
         if self.rejoiner is not None:
             self.rejoiner.handle_note(sender, text)
         self._consistency.handle_note(sender, text)
-        self.node.telling.leaders.handle_note(sender, text)
+        self.node.announcer.leaders.handle_note(sender, text)
         if self.node.electorate is not None:
             self.node.electorate.handle_note(text)
 
@@ -248,7 +248,7 @@ class Wiring:
 
     async def _probe_peer(self, peer: Name) -> None:
         if peer in self._settings.addresses and await is_dead(self._settings.addresses[peer]):
-            self.node.telling.leaders.record_death(peer)
+            self.node.announcer.leaders.record_death(peer)
             self.replica.died(peer)
 
     def _find_connected_peers(self) -> frozenset[int]:

@@ -21,17 +21,22 @@ class IncomparableError(Exception):
 
 
 def iter_aligned_models(
-    mine: Protocol, other: Protocol, row: Row, sizes: tuple[int, ...], options: Options, seen: tuple[Variable, ...] = ()
+    subject: Protocol,
+    other: Protocol,
+    row: Row,
+    sizes: tuple[int, ...],
+    options: Options,
+    seen: tuple[Variable, ...] = (),
 ) -> Iterator[InclusionProblem]:
     """Yield the result of `align_models` for each choice of initial members and `given` constants."""
-    for initial_row in expand_founder_choices(mine, row, sizes):
-        model = _build_model(mine, initial_row, sizes, options)
+    for initial_row in expand_founder_choices(subject, row, sizes):
+        model = _build_model(subject, initial_row, sizes, options)
         for given in enumerate_given_values(model.protocol, sizes, model.caps):
-            yield align_models(mine, other, initial_row, sizes, options, seen, given)
+            yield align_models(subject, other, initial_row, sizes, options, seen, given)
 
 
 def align_models(
-    mine: Protocol,
+    subject: Protocol,
     other: Protocol,
     row: Row,
     sizes: tuple[int, ...],
@@ -39,26 +44,26 @@ def align_models(
     seen: tuple[Variable, ...] = (),
     given: Beginning = (),
 ) -> InclusionProblem:
-    """Build models of both protocols at one size, using the bounds, network and faults of `mine`.
+    """Build models of both protocols at one size, using the bounds, network and faults of `subject`.
 
-    `sizes` follows the order of the process types in `mine`. A bound applies to each protocol that has its variable.
+    `sizes` follows the order of the process types in `subject`. A bound applies to each protocol that has its variable.
 
     Raises:
         IncomparableError: The protocols cannot be compared.
         SpecError: A `nat` variable has no bound.
     """
-    for reason in _find_incompatibilities(other, mine):
+    for reason in _find_incompatibilities(other, subject):
         raise IncomparableError(reason)
-    faults = tuple(fault for fault in mine.faults if fault.kind not in row.without)
+    faults = tuple(fault for fault in subject.faults if fault.kind not in row.without)
     environment = replace(
         options,
-        network=options.network or row.network_of(mine.network),
+        network=options.network or row.network_of(subject.network),
         faults=faults if options.faults is None else options.faults,
         only=None,
     )
-    reordered = replace(other, kinds=tuple(other.kind(kind.name) for kind in mine.kinds))
+    reordered = replace(other, kinds=tuple(other.kind(kind.name) for kind in subject.kinds))
     my_model, other_model = (
-        replace(_build_model(protocol, row, sizes, environment), given=given) for protocol in (mine, reordered)
+        replace(_build_model(protocol, row, sizes, environment), given=given) for protocol in (subject, reordered)
     )
     clocks = my_model.protocol.clocks, other_model.protocol.clocks
     if clocks[0] is not None and clocks[1] is not None:
@@ -66,7 +71,7 @@ def align_models(
         if len(set(timing_models)) > 1:
             raise IncomparableError("their timing models differ in tick, pauses or delays")
     idle = (analyze_dead_state(my_model, frozenset(seen)), analyze_dead_state(other_model, frozenset(seen)))
-    return InclusionProblem(my_model, other_model, seen, _both_declare_leader(mine, other), idle)
+    return InclusionProblem(my_model, other_model, seen, _both_declare_leader(subject, other), idle)
 
 
 def _build_model(protocol: Protocol, row: Row, sizes: tuple[int, ...], environment: Options) -> Model:

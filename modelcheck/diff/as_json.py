@@ -98,10 +98,10 @@ class DifferenceFile(Part):
 
 def differences_to_json(old: Protocol, new: Protocol, results: Sequence[SizeComparison], status: int) -> dict[str, Any]:
     """Convert the results for all sizes to values that `json.dumps` accepts."""
-    two = results[-1].new.two
-    seen = [f"{kind}.{name}" for kind, name in two.seen]
+    problem = results[-1].new.problem
+    seen = [f"{kind}.{name}" for kind, name in problem.seen]
     compared = [_convert_comparison(comparison) for comparison in results]
-    return to_builtins(DifferenceFile(spec_part(old), spec_part(new), status, seen, two.leads, compared))
+    return to_builtins(DifferenceFile(spec_part(old), spec_part(new), status, seen, problem.leads, compared))
 
 
 def _convert_comparison(result: SizeComparison) -> ComparedPart:
@@ -127,7 +127,7 @@ def _convert_search(result: SearchResult) -> SearchedPart:
         _convert_run(result.run),
         result.is_complete,
         stopped.get(result.status),
-        result.out_of_sight,
+        result.is_other_cut_off,
         sorted(result.reached),
         result.states,
         result.symmetric,

@@ -23,7 +23,7 @@ class SizeComparison:
 
     @property
     def model(self) -> Model:
-        return self.new.two.mine
+        return self.new.problem.subject
 
 
 def report(results: Sequence[SizeComparison], old: str, new: str) -> Iterator[str | Trace]:
@@ -32,15 +32,15 @@ def report(results: Sequence[SizeComparison], old: str, new: str) -> Iterator[st
     for compared in results:
         yield f"{_format_sizes(compared.model)}: {_format_answer(compared, old, new)}"
         yield from (f"  {line}" for line in _format_statistics(compared))
-    yield f"  compared: {_format_observables(last.new.two)}"
+    yield f"  compared: {_format_observables(last.new.problem)}"
     runs = [(last.new.run, new, old), (last.old.run, old, new)]
-    for run, mine, other in sorted(runs, key=lambda entry: entry[0].length if entry[0] is not None else 0):
+    for run, subject, other in sorted(runs, key=lambda entry: entry[0].length if entry[0] is not None else 0):
         if run is not None:
             yield ""
-            trace = explain_divergence(run, mine, other)
+            trace = explain_divergence(run, subject, other)
             yield (
                 trace
-                or f"only {mine} has a run of {run.length} steps, which could not be reconstructed within the limits"
+                or f"only {subject} has a run of {run.length} steps, which could not be reconstructed within the limits"
             )
 
 
@@ -75,9 +75,9 @@ def _format_statistics(compared: SizeComparison) -> Iterator[str]:
     yield from dict.fromkeys(search.why_not for search in both if search.why_not)
 
 
-def _format_observables(two: InclusionProblem) -> str:
+def _format_observables(problem: InclusionProblem) -> str:
     """List the observables that are compared."""
-    several = len(two.mine.protocol.kinds) > 1
-    variables = [f"{kind}.{name}" if several else name for kind, name in two.seen]
-    leads = ["leaders and their tokens"] if two.leads else []
+    several = len(problem.subject.protocol.kinds) > 1
+    variables = [f"{kind}.{name}" if several else name for kind, name in problem.seen]
+    leads = ["leaders and their tokens"] if problem.leads else []
     return ", ".join(["steps", "messages", *leads, *variables])

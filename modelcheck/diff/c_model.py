@@ -70,7 +70,7 @@ def emit_product(united: ProductProtocol, *, heeds_bounds: bool) -> ModelSource:
         UnsupportedModelError: The initial states differ, or the native engine cannot represent the model.
     """
     restart_names()
-    start = build_initial_event(united.two)
+    start = build_initial_event(united.problem)
     if start.both is None:
         raise UnsupportedModelError("the initial states differ")
     layout = Layout(united.model, united.reductions.armed)
@@ -115,7 +115,7 @@ def _emit_events(e: EmitContext, united: ProductProtocol, heeds_bounds: bool) ->
 
 
 def _emit_unshared_timeout(timer: str, emitter: Emitter, united: ProductProtocol) -> Iterator[str]:
-    """Emit the other protocol's handler for a timer that `mine` lacks. It may have to fire before time advances."""
+    """Emit the other protocol's handler for a timer that `subject` lacks. It may have to fire before time advances."""
     kind = emitter.kind
     event = OnTimeout(timer)
     if handlers := tuple(
@@ -138,7 +138,7 @@ def _emit_event(
     words = emitter.layout.rows[emitter.layout.model.kind_index[function.kind.name]].words
     arguments = "".join(f", x{i}" for i in range(len(function.parameters)))
     results = []
-    for side, row, of in (("mine", "y", united.mine), ("other", "z", united.other)):
+    for side, row, of in (("mine", "y", united.subject), ("other", "z", united.other)):
         result = "HANDLED"
         if handlers := tuple(handler for handler in function.handlers if handler in of.handlers):
             own = replace(function, name=f"{side}_{function.name}", handlers=handlers)
@@ -176,24 +176,24 @@ def _emit_merge(e: EmitContext, united: ProductProtocol, index: int, kind: Proce
         return ", ".join(f"UINT64_C({hex(mask)})" for mask in masks) or "0"
 
     words = {"LENGTH": row.words, "OFFSET": e.layout.offsets[index], "PROCESSES": e.layout.offsets[-1]}
-    own = {"BITS_OF_MINE": bits(united.mine), "BITS_OF_OTHER": bits(united.other)}
+    own = {"BITS_OF_MINE": bits(united.subject), "BITS_OF_OTHER": bits(united.other)}
     return read_c_source("product_step.c", {**words, **own, "KIND": kind.name})
 
 
 def _emit_observable_equality(united: ProductProtocol, emitter: Emitter) -> str:
     """Emit a C function that tests whether a process is observably equal in both protocols."""
     kind = emitter.kind
-    mine = {variable.name: f"v_{variable.name}" for variable in kind.variables}
-    context = replace(emitter.context, kind=kind.name, me="me", mine=mine)
+    subject = {variable.name: f"v_{variable.name}" for variable in kind.variables}
+    context = replace(emitter.context, kind=kind.name, me="me", mine=subject)
     me = Self(ProcessType(kind.name))
     tests = []
-    for of_kind, name in united.two.seen:
+    for of_kind, name in united.problem.seen:
         if of_kind == kind.name:
             of = kind.variable(name).type
             same = Compare(Comparison.EQUAL, Read(me, name, of), Read(me, united.prefix + name, of))
             tests.append(emit_expression(same, context))
-    leaders = (united.mine.leader, united.other.leader)
-    if united.two.leads and all(one is not None and one.kind == kind.name for one in leaders):
+    leaders = (united.subject.leader, united.other.leader)
+    if united.problem.leads and all(one is not None and one.kind == kind.name for one in leaders):
         one, other = (f"!!{emit_expression(of.condition, context)}" for of in leaders if of is not None)
         tokens = " == ".join(emit_expression(of.token, context) for of in leaders if of is not None)
         tests.append(f"(!{kind.name}___up(y) || ({one} == {other} && (!{one} || {tokens})))")
@@ -208,12 +208,12 @@ def _emit_observable_equality(united: ProductProtocol, emitter: Emitter) -> str:
 
 
 def _list_timers(united: ProductProtocol, kind: ProcessKind) -> tuple[str, ...]:
-    """Return the names of the timers that `mine` declares for a process type."""
-    return tuple(timer.name for timer in united.mine.kind(kind.name).timers)
+    """Return the names of the timers that `subject` declares for a process type."""
+    return tuple(timer.name for timer in united.subject.kind(kind.name).timers)
 
 
 def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind, united: ProductProtocol) -> Iterator[str]:
-    """Emit the timeout steps of `mine`. The same timer also fires in the other protocol if it is enabled there."""
+    """Emit the timeout steps of `subject`. The same timer also fires in the other protocol if it is enabled there."""
     row = e.row(index, "me", "from")
     copied = e.copy_row(index)
     known = {timer.name for timer in kind.timers}
@@ -230,20 +230,20 @@ def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind, united: Produc
 
 
 def _emit_tick(e: EmitContext, united: ProductProtocol) -> Iterator[str]:
-    """Emit the tick step of `mine`.
+    """Emit the tick step of `subject`.
 
     A timer that is due in the other protocol fires silently if that has no effect. Otherwise time cannot advance
     there, and the protocols diverge.
     """
-    mine, other = united.mine.clocks, united.other.clocks
-    if mine is None or other is None:
+    subject, other = united.subject.clocks, united.other.clocks
+    if subject is None or other is None:
         return
     yield f"""
     {{
         uint64_t rows[ROW_WORDS];
         int may = 1;
         memcpy(rows, from, sizeof rows);
-{emit_advance_clocks(e, mine)}
+{emit_advance_clocks(e, subject)}
         if (may && !same_words(rows, from, ROW_WORDS)) {{
             const uint64_t *const base = from;
             int follows = 1;

@@ -27,29 +27,29 @@ class ProductProtocol:
     """The product of two protocols.
 
     `model` contains both, and `other` is the second protocol with `prefix` added to its names. Its variables follow
-    those of `mine`, except for the `shared` ones, which the environment controls.
+    those of `subject`, except for the `shared` ones, which the environment controls.
     """
 
-    two: InclusionProblem
+    problem: InclusionProblem
     model: Model
     other: Protocol
     prefix: str
     shared: frozenset[tuple[str, str]]
 
     @property
-    def mine(self) -> Protocol:
-        return self.two.mine.protocol
+    def subject(self) -> Protocol:
+        return self.problem.subject.protocol
 
     @cached_property
     def reductions(self) -> Reductions:
         """The state-space reductions for the product. A message is dead only if it is dead in both protocols."""
         kinds = zip(self.model.protocol.kinds, self.model.sizes, strict=True)
         symmetry = any(not kind.ordered and size > 1 for kind, size in kinds)
-        if self.two.idle is None:
+        if self.problem.idle is None:
             return Reductions(symmetry=symmetry)
-        mine, other = self.two.idle
+        subject, other = self.problem.idle
         variables = (
-            *mine.variables,
+            *subject.variables,
             *(
                 replace(
                     item,
@@ -59,7 +59,7 @@ class ProductProtocol:
                 for item in other.variables
             ),
         )
-        armed = mine.armed | {(kind, self.prefix + timer) for kind, timer in other.armed}
+        armed = subject.armed | {(kind, self.prefix + timer) for kind, timer in other.armed}
         other_tables = {
             table.kind: replace(
                 table, variables=tuple(self._rename_variable(table.kind, item) for item in table.variables)
@@ -67,7 +67,10 @@ class ProductProtocol:
             for table in other.messages
         }
         messages = tuple(
-            item for table in mine.messages if table.kind in other_tables for item in (table, other_tables[table.kind])
+            item
+            for table in subject.messages
+            if table.kind in other_tables
+            for item in (table, other_tables[table.kind])
         )
         return Reductions(symmetry, variables, armed, messages)
 
@@ -79,70 +82,72 @@ class ProductProtocol:
         """Combine a pair of states into one state of the product."""
         processes = []
         for kind, others, ours in zip(
-            self.two.other.protocol.kinds, both.other.processes, both.mine.processes, strict=True
+            self.problem.other.protocol.kinds, both.other.processes, both.subject.processes, strict=True
         ):
             own = [(kind.name, variable.name) not in self.shared for variable in kind.variables]
             processes.append(
                 tuple(
                     ProcessState(
-                        (*mine.values, *(value for value, is_own in zip(other.values, own, strict=True) if is_own)),
-                        (*mine.armed, *other.armed),
-                        mine.up,
+                        (*subject.values, *(value for value, is_own in zip(other.values, own, strict=True) if is_own)),
+                        (*subject.armed, *other.armed),
+                        subject.up,
                     )
-                    for other, mine in zip(others, ours, strict=True)
+                    for other, subject in zip(others, ours, strict=True)
                 )
             )
-        return both.mine._replace(processes=tuple(processes))
+        return both.subject._replace(processes=tuple(processes))
 
     def strip_bound_prefix(self, name: str) -> str:
         """Return a bound's name as the specs spell it, without the prefix."""
         return name.removeprefix(self.prefix)
 
 
-def build_product(two: InclusionProblem) -> ProductProtocol:
-    other, mine = two.other.protocol, two.mine.protocol
-    prefix = _choose_prefix(other, mine)
+def build_product(problem: InclusionProblem) -> ProductProtocol:
+    other, subject = problem.other.protocol, problem.subject.protocol
+    prefix = _choose_prefix(other, subject)
     shared = frozenset(
         (pause.kind, variable)
-        for pause in (mine.clocks.pauses if mine.clocks is not None else ())
+        for pause in (subject.clocks.pauses if subject.clocks is not None else ())
         for variable in (pause.variable, pause.lasted)
         if variable is not None
     )
-    renamed = _prefix_names(other, prefix, shared, len(mine.points), 1 + _find_max_local_id(mine))
+    renamed = _prefix_names(other, prefix, shared, len(subject.points), 1 + _find_max_local_id(subject))
     kinds = tuple(
         replace(
             after,
             variables=(*after.variables, *(item for item in before.variables if (after.name, item.name) not in shared)),
             timers=(*after.timers, *before.timers),
         )
-        for before, after in zip(renamed.kinds, mine.kinds, strict=True)
+        for before, after in zip(renamed.kinds, subject.kinds, strict=True)
     )
-    known = {message.name for message in mine.messages}
+    known = {message.name for message in subject.messages}
     protocol = replace(
-        mine,
+        subject,
         kinds=kinds,
-        messages=(*mine.messages, *(item for item in other.messages if item.name not in known)),
-        definitions=(*mine.definitions, *renamed.definitions),
-        procedures=(*mine.procedures, *renamed.procedures),
-        handlers=(*mine.handlers, *renamed.handlers),
-        points=(*mine.points, *other.points),
+        messages=(*subject.messages, *(item for item in other.messages if item.name not in known)),
+        definitions=(*subject.definitions, *renamed.definitions),
+        procedures=(*subject.procedures, *renamed.procedures),
+        handlers=(*subject.handlers, *renamed.handlers),
+        points=(*subject.points, *other.points),
         leader=None,
-        clocks=_merge_clocks(mine.clocks, renamed.clocks),
+        clocks=_merge_clocks(subject.clocks, renamed.clocks),
         written=None,
     )
-    model = replace(two.mine, protocol=protocol, caps=_merge_caps(two, prefix, shared))
-    return ProductProtocol(two, model, renamed, prefix, shared)
+    model = replace(problem.subject, protocol=protocol, caps=_merge_caps(problem, prefix, shared))
+    return ProductProtocol(problem, model, renamed, prefix, shared)
 
 
-def _choose_prefix(other: Protocol, mine: Protocol) -> str:
-    """Return a prefix that keeps the other protocol's names from colliding with those of `mine`."""
+def _choose_prefix(other: Protocol, subject: Protocol) -> str:
+    """Return a prefix that keeps the other protocol's names from colliding with those of `subject`."""
     names = {
         name
-        for kind in mine.kinds
+        for kind in subject.kinds
         for part in (kind.variables, kind.timers)
         for name in (member.name for member in part)
     }
-    names |= {definition.name for definition in mine.definitions} | {procedure.name for procedure in mine.procedures}
+    names |= {definition.name for definition in subject.definitions} | {
+        procedure.name for procedure in subject.procedures
+    }
     prefix = "other_"
     while any(name.startswith(prefix) for name in names):
         prefix += "_"
@@ -210,17 +215,17 @@ def _prefix_clocks(clocks: ir.Clocks, prefix: str) -> ir.Clocks:
     return replace(clocks, timers=tuple(timers))
 
 
-def _merge_clocks(mine: ir.Clocks | None, other: ir.Clocks | None) -> ir.Clocks | None:
-    return None if mine is None or other is None else replace(mine, timers=(*mine.timers, *other.timers))
+def _merge_clocks(subject: ir.Clocks | None, other: ir.Clocks | None) -> ir.Clocks | None:
+    return None if subject is None or other is None else replace(subject, timers=(*subject.timers, *other.timers))
 
 
-def _merge_caps(two: InclusionProblem, prefix: str, shared: frozenset[tuple[str, str]]) -> Caps:
+def _merge_caps(problem: InclusionProblem, prefix: str, shared: frozenset[tuple[str, str]]) -> Caps:
     """Merge the value limits of both models. A message argument is stored once, so it gets the larger limit."""
-    other, mine = two.other.caps, two.mine.caps
-    variables = {**mine.variables}
+    other, subject = problem.other.caps, problem.subject.caps
+    variables = {**subject.variables}
     for (kind, name), cap in other.variables.items():
         variables[kind, name if (kind, name) in shared else prefix + name] = cap
-    arguments = dict(_merge_by_max(other.arguments, mine.arguments))
+    arguments = dict(_merge_by_max(other.arguments, subject.arguments))
     return Caps(variables, arguments, 0)
 
 

@@ -23,10 +23,10 @@ from oneleader.modelcheck.semantics.explore import pause_garbage_collector
 PROGRESS_SECONDS = 0.2
 
 
-def search(two: InclusionProblem, limits: Limits, watch: Callable[[Progress], None] | None = None) -> SearchResult:
+def search(problem: InclusionProblem, limits: Limits, watch: Callable[[Progress], None] | None = None) -> SearchResult:
     """Search breadth-first for a run that only `two.mine` has. The memory limit is not enforced."""
     began = time.monotonic()
-    product_search = _ProductSearch(two, began + (limits.seconds or math.inf), watch)
+    product_search = _ProductSearch(problem, began + (limits.seconds or math.inf), watch)
     try:
         with pause_garbage_collector():
             status = product_search.go(limits.max_depth)
@@ -35,29 +35,38 @@ def search(two: InclusionProblem, limits: Limits, watch: Callable[[Progress], No
     seconds = time.monotonic() - began
     reached = frozenset(product_search.reached)
     states = len(product_search.parents)
-    out_of_sight = product_search.out_of_sight
+    out_of_sight = product_search.is_other_cut_off
     return SearchResult(
-        two, product_search.found, status, states, product_search.depth, reached, seconds, "python", False, out_of_sight
+        problem,
+        product_search.found,
+        status,
+        states,
+        product_search.depth,
+        reached,
+        seconds,
+        "python",
+        False,
+        out_of_sight,
     )
 
 
 class _ProductSearch:
-    def __init__(self, two: InclusionProblem, deadline: float, watch: Callable[[Progress], None] | None) -> None:
-        self.two = two
+    def __init__(self, problem: InclusionProblem, deadline: float, watch: Callable[[Progress], None] | None) -> None:
+        self.problem = problem
         self.deadline = deadline
         self.watch = watch
         self.known: set[StatePair] = set()
         self.parents: dict[StatePair, tuple[StatePair, Event] | None] = {}
         self.found: DivergentRun | None = None
         self.reached: set[str] = set()
-        self.out_of_sight = False
+        self.is_other_cut_off = False
         self.depth = 0
         self._last_report = time.monotonic()
 
     def go(self, deepest: int | None) -> Status:
-        start = build_initial_event(self.two).both
+        start = build_initial_event(self.problem).both
         if start is None:
-            self.found = DivergentRun(self.two, 0, ())
+            self.found = DivergentRun(self.problem, 0, ())
             return Status.VIOLATION
         frontier: list[StatePair] = []
         self._add(start, None, frontier)
@@ -80,22 +89,22 @@ class _ProductSearch:
         return Status.EXHAUSTED
 
     def _expand(self, both: StatePair, following: list[StatePair]) -> None:
-        for event in iter_events(self.two, both):
-            if event.parted:
+        for event in iter_events(self.problem, both):
+            if event.has_diverged:
                 taken = (*self._reconstruct_path(both), event)
-                self.found = DivergentRun(self.two, len(taken), taken)
+                self.found = DivergentRun(self.problem, len(taken), taken)
                 return
-            for successor in (event.mine, event.other):
+            for successor in (event.subject, event.other):
                 if successor is not None and successor.beyond is not None:
                     self.reached.add(successor.beyond)
-            self.out_of_sight |= (
-                event.mine.beyond is None and event.other is not None and event.other.beyond is not None
+            self.is_other_cut_off |= (
+                event.subject.beyond is None and event.other is not None and event.other.beyond is not None
             )
             if event.both is not None:
                 self._add(event.both, (both, event), following)
 
     def _add(self, both: StatePair, parent: tuple[StatePair, Event] | None, frontier: list[StatePair]) -> None:
-        settled = self.two.remove_dead_state(both)
+        settled = self.problem.remove_dead_state(both)
         if settled not in self.known:
             self.known.add(settled)
             self.parents[both] = parent

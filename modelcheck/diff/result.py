@@ -20,7 +20,7 @@ class DivergentRun:
     reconstructed within the limits.
     """
 
-    two: InclusionProblem
+    problem: InclusionProblem
     length: int
     events: tuple[Event, ...] | None
 
@@ -29,12 +29,12 @@ class DivergentRun:
         """The run as a trace of `two.mine` alone, or None if it was not reconstructed."""
         if self.events is None:
             return None
-        model = self.two.mine
+        model = self.problem.subject
         start = state = take_initial_step(model).state
         assert start is not None
         taken: list[Successor] = []
         for event in self.events:
-            taken.append(_project_step(model, state, event.mine))
+            taken.append(_project_step(model, state, event.subject))
             state = taken[-1].state or state
         return Trace(model, start, tuple(taken))
 
@@ -65,10 +65,10 @@ class SearchResult:
         run: The distinguishing run, or None. If the search `is_complete`, None means there is none within the bounds.
         states: The number of pairs of states explored.
         reached: The bounds that blocked steps.
-        out_of_sight: Whether only the other protocol exceeded a bound somewhere, so its behaviour there is unknown.
+        is_other_cut_off: Whether only the other protocol exceeded a bound somewhere, so its behaviour there is unknown.
     """
 
-    two: InclusionProblem
+    problem: InclusionProblem
     run: DivergentRun | None
     status: Status
     states: int
@@ -77,12 +77,12 @@ class SearchResult:
     seconds: float
     engine: Literal["native", "python"]
     symmetric: bool
-    out_of_sight: bool
+    is_other_cut_off: bool
 
     @property
     def is_complete(self) -> bool:
         """Whether all runs within the bounds were explored."""
-        return self.status is Status.EXHAUSTED and not self.out_of_sight
+        return self.status is Status.EXHAUSTED and not self.is_other_cut_off
 
     @property
     def why_not(self) -> str:
@@ -95,4 +95,4 @@ class SearchResult:
         }
         if self.status in limits:
             return f"{limits[self.status]} at depth {self.depth}"
-        return "one spec exceeds the bounds where the other does not; raise the bounds" if self.out_of_sight else ""
+        return "one spec exceeds the bounds where the other does not; raise the bounds" if self.is_other_cut_off else ""

@@ -30,39 +30,47 @@ Watch = Callable[[Progress], None]
 
 
 def search(
-    two: InclusionProblem, limits: Limits, watch: Watch | None = None, folder: Path | None = None
+    problem: InclusionProblem, limits: Limits, watch: Watch | None = None, folder: Path | None = None
 ) -> SearchResult:
     """Search for a shortest run of `two.mine` that the other protocol lacks.
 
     If `folder` is given, a native search that stops early is checkpointed there and resumes from it. Raises
     CheckpointError if the checkpoint cannot be used.
     """
-    cache_key = "a difference", two.mine, two.other, two.seen, two.leads, two.idle is None, limits.max_depth
-    return limits.run.cache.compute(cache_key, partial(_search, two, limits, watch, folder), _is_final, (two,))
+    cache_key = (
+        "a difference",
+        problem.subject,
+        problem.other,
+        problem.seen,
+        problem.leads,
+        problem.idle is None,
+        limits.max_depth,
+    )
+    return limits.run.cache.compute(cache_key, partial(_search, problem, limits, watch, folder), _is_final, (problem,))
 
 
 def _is_final(result: SearchResult) -> bool:
     return result.status is Status.EXHAUSTED if result.run is None else result.run.events is not None
 
 
-def _search(two: InclusionProblem, limits: Limits, watch: Watch | None, folder: Path | None) -> SearchResult:
+def _search(problem: InclusionProblem, limits: Limits, watch: Watch | None, folder: Path | None) -> SearchResult:
     began = time.monotonic()
     try:
-        return search_natively(two, limits, watch, folder)
+        return search_natively(problem, limits, watch, folder)
     except (CompilerNotFoundError, CompilationError, UnsupportedModelError, NumberOverflowError):
         remaining = limits.seconds and max(limits.seconds - (time.monotonic() - began), 0.001)
-        return reference.search(two, Limits(seconds=remaining, max_depth=limits.max_depth, run=limits.run), watch)
+        return reference.search(problem, Limits(seconds=remaining, max_depth=limits.max_depth, run=limits.run), watch)
 
 
 def search_natively(
-    two: InclusionProblem, limits: Limits, watch: Watch | None = None, folder: Path | None = None
+    problem: InclusionProblem, limits: Limits, watch: Watch | None = None, folder: Path | None = None
 ) -> SearchResult:
     """Search with the compiled model.
 
     Raises CompilerNotFoundError, CompilationError, UnsupportedModelError or NumberOverflowError.
     """
     began = time.monotonic()
-    both = build_product(two)
+    both = build_product(problem)
     try:
         result = _run_search(both, limits, watch, folder, heeds_bounds=True)
     except _HiddenBoundError:
@@ -88,12 +96,12 @@ def _run_search(
         if outcome.hits:
             path = searching.trace(outcome.hits[0])
             run = DivergentRun(
-                both.two, outcome.hits[0].length, None if path is None else _replay_path(both, explorer, path)
+                both.problem, outcome.hits[0].length, None if path is None else _replay_path(both, explorer, path)
             )
     reached = frozenset(both.strip_bound_prefix(name) for name in outcome.reached)
     symmetric = explorer.reductions.symmetry
     status, states, depth = outcome.status, outcome.states, outcome.depth
-    return SearchResult(both.two, run, status, states, depth, reached, 0.0, "native", symmetric, not heeds_bounds)
+    return SearchResult(both.problem, run, status, states, depth, reached, 0.0, "native", symmetric, not heeds_bounds)
 
 
 def _replay_path(both: ProductProtocol, explorer: Explorer, path: tuple[Words, ...]) -> tuple[Event, ...]:
@@ -107,19 +115,19 @@ def _replay_path(both: ProductProtocol, explorer: Explorer, path: tuple[Words, .
             event.both is not None and explorer.canonicalise(explorer.encode(both.combine_states(event.both))) == words
         )
 
-    state: StatePair | None = build_initial_event(both.two).both
+    state: StatePair | None = build_initial_event(both.problem).both
     taken: list[Event] = []
     for number, words in enumerate(path[1:], 1):
         assert state is not None
-        event = next((event for event in iter_events(both.two, state) if leads_to(event, words)), None)
+        event = next((event for event in iter_events(both.problem, state) if leads_to(event, words)), None)
         if event is None:
             raise EngineMismatchError(f"the reference semantics of both has no such step {number}")
         taken.append(event)
         state = event.both
     assert state is not None
-    possible = list(iter_events(both.two, state))
+    possible = list(iter_events(both.problem, state))
     for event in possible:
-        if event.parted:
+        if event.has_diverged:
             return (*taken, event)
     if any(event.other is not None and event.other.beyond is not None for event in possible):
         raise _HiddenBoundError

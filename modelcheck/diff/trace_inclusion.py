@@ -35,48 +35,50 @@ Variable = tuple[str, str]
 class StatePair(NamedTuple):
     """A pair of states, one from each protocol."""
 
-    mine: State
+    subject: State
     other: State
 
 
 @immutable
 class InclusionProblem:
-    """A trace inclusion problem: whether `other` can match every run of `mine`.
+    """A trace inclusion problem: whether `other` can match every run of `subject`.
 
     Both models have the same processes, network and faults. `leads` says whether leadership is observable, and
     `idle` holds the dead-state analysis of each model.
     """
 
-    mine: Model
+    subject: Model
     other: Model
     seen: tuple[Variable, ...] = ()
     leads: bool = True
     idle: tuple[DeadStateAnalysis, DeadStateAnalysis] | None = None
 
     @property
-    def turned(self) -> InclusionProblem:
+    def reversed(self) -> InclusionProblem:
         """The inclusion problem in the opposite direction."""
-        return replace(self, mine=self.other, other=self.mine, idle=self.idle and (self.idle[1], self.idle[0]))
+        return replace(self, subject=self.other, other=self.subject, idle=self.idle and (self.idle[1], self.idle[0]))
 
     @cached_property
     def _observed_indices(self) -> tuple[tuple[int, int, int], ...]:
         """For each observed variable, the index of its process type and its index in each protocol."""
-        kinds = self.mine.kind_index
+        kinds = self.subject.kind_index
         return tuple(
-            (kinds[variable[0]], self.mine.variable_index[variable], self.other.variable_index[variable])
+            (kinds[variable[0]], self.subject.variable_index[variable], self.other.variable_index[variable])
             for variable in self.seen
         )
 
     def is_indistinguishable(self, both: StatePair) -> bool:
-        mine, other = both
-        if mine.links != other.links or any(self.is_live(packet, both) for packet in mine.packets ^ other.packets):
+        subject, other = both
+        if subject.links != other.links or any(
+            self.is_live(packet, both) for packet in subject.packets ^ other.packets
+        ):
             return False
-        if self.leads and list(iter_leaders(self.mine, mine)) != list(iter_leaders(self.other, other)):
+        if self.leads and list(iter_leaders(self.subject, subject)) != list(iter_leaders(self.other, other)):
             return False
         return all(
             my_process.values[my_index] == other_process.values[other_index]
             for kind, my_index, other_index in self._observed_indices
-            for my_process, other_process in zip(mine.processes[kind], other.processes[kind], strict=True)
+            for my_process, other_process in zip(subject.processes[kind], other.processes[kind], strict=True)
         )
 
     def is_live(self, packet: Packet, both: StatePair) -> bool:
@@ -86,61 +88,61 @@ class InclusionProblem:
         return not all(idle.is_dead(packet, state) for idle, state in zip(self.idle, both, strict=True))
 
     def remove_dead_state(self, both: StatePair) -> StatePair:
-        """Normalize a pair of states by removing dead state. Both results get the messages of `mine`."""
-        mine = both.mine
-        packets = frozenset(packet for packet in mine.packets if self.is_live(packet, both))
+        """Normalize a pair of states by removing dead state. Both results get the messages of `subject`."""
+        subject = both.subject
+        packets = frozenset(packet for packet in subject.packets if self.is_live(packet, both))
         states = []
         for number, state in enumerate(both):
             processes = state.processes
             if self.idle is not None:
                 processes = tuple(
                     tuple(self.idle[number].reset_dead_variables(kind.name, process) for process in of_kind)
-                    for kind, of_kind in zip(self.mine.protocol.kinds, processes, strict=True)
+                    for kind, of_kind in zip(self.subject.protocol.kinds, processes, strict=True)
                 )
-            states.append(state._replace(processes=processes, packets=packets, links=mine.links, led=frozenset()))
+            states.append(state._replace(processes=processes, packets=packets, links=subject.links, led=frozenset()))
         return StatePair(*states)
 
 
 class Event(NamedTuple):
-    """A step of `mine` and the other protocol's response.
+    """A step of `subject` and the other protocol's response.
 
     `other` has an unchanged state if that protocol stutters, and is None if time cannot advance there. `both` is the
-    resulting pair of states. It is None if the run ends because the protocols have diverged (`parted`), one exceeds
+    resulting pair of states. It is None if the run ends because the protocols have diverged, one exceeds
     the bounds, or both fail.
     """
 
-    mine: Successor
+    subject: Successor
     other: Successor | None
     both: StatePair | None
-    parted: bool = False
+    has_diverged: bool = False
 
 
-def build_initial_event(two: InclusionProblem) -> Event:
+def build_initial_event(problem: InclusionProblem) -> Event:
     """Return the initialization event. Each model must have an initial state within the bounds."""
-    mine, other = take_initial_step(two.mine), take_initial_step(two.other)
-    assert mine.state is not None and other.state is not None
-    both = StatePair(*(state._replace(led=frozenset()) for state in (mine.state, other.state)))
-    alike = two.is_indistinguishable(both)
-    return Event(mine, other, both if alike else None, not alike)
+    subject, other = take_initial_step(problem.subject), take_initial_step(problem.other)
+    assert subject.state is not None and other.state is not None
+    both = StatePair(*(state._replace(led=frozenset()) for state in (subject.state, other.state)))
+    alike = problem.is_indistinguishable(both)
+    return Event(subject, other, both if alike else None, not alike)
 
 
-def iter_events(two: InclusionProblem, before: StatePair) -> Iterator[Event]:
-    """Yield each step of `mine` that changes live state, paired with the other protocol's response."""
-    mine, other = _index_successors(two.mine, before.mine), _index_successors(two.other, before.other)
-    now = two.remove_dead_state(before)
-    for key, successor in mine.items():
+def iter_events(problem: InclusionProblem, before: StatePair) -> Iterator[Event]:
+    """Yield each step of `subject` that changes live state, paired with the other protocol's response."""
+    subject, other = _index_successors(problem.subject, before.subject), _index_successors(problem.other, before.other)
+    now = problem.remove_dead_state(before)
+    for key, successor in subject.items():
         if successor.beyond is not None:
             yield Event(successor, None, None)
             continue
         if successor.state is not None and _is_same_pair(
-            two.remove_dead_state(before._replace(mine=successor.state)), now
+            problem.remove_dead_state(before._replace(subject=successor.state)), now
         ):
             continue  # The step changes nothing, or only dead state.
         step = successor.step
-        response = _advance_time(two, before.other) if step.kind is StepKind.TICK else other.get(key)
+        response = _advance_time(problem, before.other) if step.kind is StepKind.TICK else other.get(key)
         if response is None and step.kind is not StepKind.TICK:
             response = Successor(step, before.other, None, None, frozenset(), ())
-        yield _pair_steps(two, successor, response)
+        yield _pair_steps(problem, successor, response)
 
 
 def _index_successors(model: Model, state: State) -> dict[tuple[Step, int], Successor]:
@@ -153,18 +155,20 @@ def _index_successors(model: Model, state: State) -> dict[tuple[Step, int], Succ
     return successors
 
 
-def _pair_steps(two: InclusionProblem, mine: Successor, other: Successor | None) -> Event:
-    if mine.state is None and other is not None and other.state is None:
-        return Event(mine, other, None)
-    if mine.state is None or other is None or other.state is None:
-        return Event(mine, other, None, parted=True)
-    both = StatePair(mine.state, other.state)
-    if not two.is_indistinguishable(both):
-        return Event(mine, other, None, parted=True)
+def _pair_steps(problem: InclusionProblem, subject: Successor, other: Successor | None) -> Event:
+    if subject.state is None and other is not None and other.state is None:
+        return Event(subject, other, None)
+    if subject.state is None or other is None or other.state is None:
+        return Event(subject, other, None, has_diverged=True)
+    both = StatePair(subject.state, other.state)
+    if not problem.is_indistinguishable(both):
+        return Event(subject, other, None, has_diverged=True)
     if other.beyond is not None:
-        return Event(mine, other, None)
+        return Event(subject, other, None)
     # A fault counts against both protocols' budgets even if it has no effect on the other.
-    return Event(mine, other, StatePair(*(state._replace(spent=mine.state.spent, led=frozenset()) for state in both)))
+    return Event(
+        subject, other, StatePair(*(state._replace(spent=subject.state.spent, led=frozenset()) for state in both))
+    )
 
 
 def _is_same_pair(first: StatePair, other: StatePair) -> bool:
@@ -175,10 +179,10 @@ def _is_same_pair(first: StatePair, other: StatePair) -> bool:
 # Time ----------------------------------------------------------------------------------------------------------------
 
 
-def _advance_time(two: InclusionProblem, state: State) -> Successor | None:
+def _advance_time(problem: InclusionProblem, state: State) -> Successor | None:
     """Advance the other protocol by one tick. Return None if a timer with a real effect must fire first."""
-    model = two.other
-    idle = two.idle[1] if two.idle is not None else DeadStateAnalysis(two.other)
+    model = problem.other
+    idle = problem.idle[1] if problem.idle is not None else DeadStateAnalysis(problem.other)
     clocks = model.protocol.clocks
     assert clocks is not None
     for clock in clocks.timers:

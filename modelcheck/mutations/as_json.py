@@ -100,7 +100,7 @@ def survey_to_json(survey: Survey, status: int) -> dict[str, Any]:
     untried = (
         MutantResult(entry, UnclassifiedMutant("time ran out before it was tested"), ()) for entry in survey.untried
     )
-    mistakes = [_convert_mutant(entry) for entry in survey.judged] + [
+    mistakes = [_convert_mutant(entry) for entry in survey.results] + [
         _convert_mutant(entry, tried=False) for entry in untried
     ]
     return to_builtins(
@@ -108,7 +108,7 @@ def survey_to_json(survey: Survey, status: int) -> dict[str, Any]:
             protocol.name,
             spec_part(protocol),
             status,
-            [AskedPart(entry.check.name, list(entry.left_out), entry.why_not) for entry in survey.asked],
+            [AskedPart(entry.check.name, list(entry.left_out), entry.why_not) for entry in survey.candidate_checks],
             survey.is_over,
             survey.seconds,
             survey.interrupted,
@@ -118,11 +118,11 @@ def survey_to_json(survey: Survey, status: int) -> dict[str, Any]:
 
 
 def _convert_mutant(result: MutantResult, *, tried: bool = True) -> MistakePart:
-    mutation, fate = result.mutation, result.fate
+    mutation, classification = result.mutation, result.classification
     part = MistakePart(
         line=mutation.line,
         sort=mutation.sort.name.lower(),
-        says=mutation.says,
+        says=mutation.description,
         before=mutation.before,
         after=mutation.after,
         warnings=[warning.code for warning in mutation.warnings],
@@ -136,7 +136,7 @@ def _convert_mutant(result: MutantResult, *, tried: bool = True) -> MistakePart:
         reached=[],
         trace=None,
     )
-    match fate:
+    match classification:
         case KilledMutant(by, length, within, why):
             part.result, part.by, part.length, part.within, part.why = "noticed", by, length, within, why
         case SurvivingMutant(lost, length, within, trace):
@@ -149,5 +149,5 @@ def _convert_mutant(result: MutantResult, *, tried: bool = True) -> MistakePart:
         case UnclassifiedMutant(why):
             part.why = why
         case _:
-            assert_never(fate)
+            assert_never(classification)
     return part

@@ -24,25 +24,25 @@ def report(survey: Survey) -> Iterator[str | Trace]:
 
     Surviving mutants come first, each with a distinguishing run, followed by equivalent, unknown and killed mutants.
     """
-    fates = [result.fate for result in survey.judged]
+    fates = [result.classification for result in survey.results]
     counts = [
-        f"{sum(isinstance(fate, fate_type) for fate in fates)} {label}"
+        f"{sum(isinstance(classification, fate_type) for classification in fates)} {label}"
         for fate_type, label in (
             (KilledMutant, "killed"),
             (SurvivingMutant, "survived"),
             (EquivalentMutant, "equivalent"),
         )
     ]
-    if unknown := sum(isinstance(fate, UnclassifiedMutant) for fate in fates):
+    if unknown := sum(isinstance(classification, UnclassifiedMutant) for classification in fates):
         counts.append(f"{unknown} unknown")
     if survey.untried:
         counts.append(f"{len(survey.untried)} not tested")
-    total = len(survey.judged) + len(survey.untried)
+    total = len(survey.results) + len(survey.untried)
     protocol = survey.protocol
     yield f"{protocol.name}: {total} mutants: {', '.join(counts)}"
     yield "  a mutant is killed if it violates a property, and survives if it changes the behaviour but violates none"
     yield f"  spec {protocol.source.sha256[:12]}; {survey.seconds:.0f} s"
-    for asked in survey.asked:
+    for asked in survey.candidate_checks:
         origin = "the bounds of --within" if asked.check.name == "command_line" else f"check {asked.check.name}"
         yield f"  {origin}" + (f": not used, {asked.why_not}" if asked.why_not else "")
         if asked.left_out and not asked.why_not:
@@ -57,10 +57,10 @@ def report(survey: Survey) -> Iterator[str | Trace]:
         )
     elif not survey.is_over and not survey.untried:
         yield "  time ran out before the last check was run on all remaining mutants"
-    for result in survey.judged:
-        if isinstance(result.fate, SurvivingMutant):
+    for result in survey.results:
+        if isinstance(result.classification, SurvivingMutant):
             yield ""
-            yield from _format_survivor(result, result.fate)
+            yield from _format_survivor(result, result.classification)
     yield from _format_equivalent(survey)
     yield from _format_unknown(survey)
     yield from _format_killed(survey)
@@ -73,45 +73,53 @@ def _format_mutation(result: MutantResult) -> Iterator[str]:
         yield f"    {mutation.after}"
 
 
-def _format_survivor(result: MutantResult, fate: SurvivingMutant) -> Iterator[str | Trace]:
+def _format_survivor(result: MutantResult, classification: SurvivingMutant) -> Iterator[str | Trace]:
     first, *rest = _format_mutation(result)
     yield f"SURVIVED: {first}"
     yield from rest
     yield from (f"    triggers a warning: {warning.message} ({warning.code})" for warning in result.mutation.warnings)
-    steps = "1 step" if fate.length == 1 else f"{fate.length} steps"
-    if fate.lost:
+    steps = "1 step" if classification.length == 1 else f"{classification.length} steps"
+    if classification.lost:
         yield f"    within the bounds, the mutant only removes runs; the shortest has {steps}"
-    if fate.trace is None:
+    if classification.trace is None:
         yield f"    a run of {steps} exposes it, but could not be reconstructed within the limits"
     else:
         yield ""
-        yield fate.trace
+        yield classification.trace
 
 
 def _format_equivalent(survey: Survey) -> Iterator[str]:
-    alike = [(result, result.fate) for result in survey.judged if isinstance(result.fate, EquivalentMutant)]
+    alike = [
+        (result, result.classification)
+        for result in survey.results
+        if isinstance(result.classification, EquivalentMutant)
+    ]
     if not alike:
         return
     yield ""
     yield "Equivalent mutants (no observable difference within the bounds):"
-    for within in dict.fromkeys(fate.within for _, fate in alike):
+    for within in dict.fromkeys(classification.within for _, classification in alike):
         yield f"  at {'; '.join(within)}:"
-        for result, fate in alike:
-            if fate.within == within:
+        for result, classification in alike:
+            if classification.within == within:
                 yield from (f"    {line}" for line in _format_mutation(result))
-    reached = sorted({bound for _, fate in alike for bound in fate.reached})
+    reached = sorted({bound for _, classification in alike for bound in classification.reached})
     if reached:
         yield f"  (they may differ in runs that exceed {', '.join(reached)})"
 
 
 def _format_unknown(survey: Survey) -> Iterator[str]:
-    unknown = [(result, result.fate) for result in survey.judged if isinstance(result.fate, UnclassifiedMutant)]
+    unknown = [
+        (result, result.classification)
+        for result in survey.results
+        if isinstance(result.classification, UnclassifiedMutant)
+    ]
     if unknown:
         yield ""
         yield "Unknown:"
-    for result, fate in unknown:
+    for result, classification in unknown:
         yield f"  {result.mutation}"
-        yield f"    {fate.why}"
+        yield f"    {classification.explanation}"
     if survey.untried:
         yield ""
         yield "Not tested (interrupted):" if survey.interrupted else "Not tested (out of time):"
@@ -121,9 +129,9 @@ def _format_unknown(survey: Survey) -> Iterator[str]:
 def _format_killed(survey: Survey) -> Iterator[str]:
     """Yield a table of the killed mutants' line numbers, grouped by the property that killed them."""
     lines_by_property: dict[str, list[int]] = {}
-    for result in survey.judged:
-        if isinstance(result.fate, KilledMutant):
-            lines_by_property.setdefault(result.fate.by, []).append(result.mutation.line)
+    for result in survey.results:
+        if isinstance(result.classification, KilledMutant):
+            lines_by_property.setdefault(result.classification.by, []).append(result.mutation.line)
     if not lines_by_property:
         return
     yield ""

@@ -46,13 +46,13 @@ class KilledMutant:
         by: The property that is violated or no longer known to hold, or COVERAGE or REFINES.
         length: The length of the counterexample, or None if there is none.
         within: The model size at which the mutant was killed.
-        why: An explanation.
+        explanation: An explanation.
     """
 
     by: str
     length: int | None
     within: str
-    why: str
+    explanation: str
 
 
 @immutable
@@ -84,7 +84,7 @@ class EquivalentMutant:
 class UnclassifiedMutant:
     """The mutant could not be classified, usually because a limit was reached."""
 
-    why: str
+    explanation: str
 
 
 Fate = KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant
@@ -95,7 +95,7 @@ class MutantResult:
     """A mutant, its classification, and the names of the checks that were run on it."""
 
     mutation: Mutation
-    fate: Fate
+    classification: Fate
     checks: tuple[str, ...]
 
 
@@ -113,7 +113,7 @@ class Classifier:
 
     Attributes:
         claims: The properties to check, which must hold for the original spec, or None for all.
-        each: The time limit per mutant in seconds, or 0 for none.
+        seconds_per_mutant: The time limit per mutant in seconds, or 0 for none.
         at_first: The memory budget in bytes for the first search, which is compiled without optimization.
         core: The abstract spec that the spec refines, if any.
     """
@@ -122,14 +122,14 @@ class Classifier:
     check: Check
     options: Options
     claims: frozenset[str] | None = None
-    each: float = 0.0
+    seconds_per_mutant: float = 0.0
     at_first: int = A_LITTLE
     core: Core | None = None
 
     def __call__(self, before: MutantResult, question: Stage, until: float = 0.0) -> MutantResult:
         """Return `before` updated with this check's result. `until` is a `time.monotonic` deadline, or 0 for none."""
         now = time.monotonic()
-        until = min(filter(None, (until, self.each and now + self.each)), default=0.0)
+        until = min(filter(None, (until, self.seconds_per_mutant and now + self.seconds_per_mutant)), default=0.0)
         try:
             result = self._answer_by_deadline(before.mutation, question, until)
         except SpecError as error:
@@ -139,9 +139,9 @@ class Classifier:
         if question is not Stage.FATE and (result is None or isinstance(result, UnclassifiedMutant)):
             return before  # The earlier result still stands.
         assert result is not None
-        if isinstance(before.fate, EquivalentMutant) and isinstance(result, EquivalentMutant):
-            within = tuple(dict.fromkeys((*before.fate.within, *result.within)))
-            result = EquivalentMutant(within, tuple(sorted({*before.fate.reached, *result.reached})))
+        if isinstance(before.classification, EquivalentMutant) and isinstance(result, EquivalentMutant):
+            within = tuple(dict.fromkeys((*before.classification.within, *result.within)))
+            result = EquivalentMutant(within, tuple(sorted({*before.classification.reached, *result.reached})))
         return MutantResult(before.mutation, result, (*before.checks, self.check.name))
 
     def _answer_by_deadline(self, mutation: Mutation, question: Stage, until: float) -> Fate | None:
@@ -229,16 +229,16 @@ class Classifier:
         for lost, direction_pairs in zip((False, True), tee(pairs), strict=True):
             for pair in direction_pairs:
                 options = self._limit_options(until)
-                result = _search_difference(pair.turned if lost else pair, options, self.at_first)
+                result = _search_difference(pair.reversed if lost else pair, options, self.at_first)
                 if result.run is not None:
                     trace = explain_divergence(result.run, *((SPEC, CHANGED) if lost else (CHANGED, SPEC)))
-                    return SurvivingMutant(lost, result.run.length, describe_sizes(pair.mine), trace)
+                    return SurvivingMutant(lost, result.run.length, describe_sizes(pair.subject), trace)
                 if not result.is_complete:
                     return UnclassifiedMutant(
-                        f"{describe_sizes(pair.mine)}: no difference was found so far; {result.why_not}"
+                        f"{describe_sizes(pair.subject)}: no difference was found so far; {result.why_not}"
                     )
                 reached |= result.reached
-                within[describe_sizes(pair.mine)] = None
+                within[describe_sizes(pair.subject)] = None
         return EquivalentMutant(tuple(within), tuple(sorted(reached)))
 
 

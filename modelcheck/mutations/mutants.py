@@ -23,7 +23,7 @@ class Mutation:
 
     Attributes:
         line: The line of the change in the original text.
-        says: A description of the change.
+        description: A description of the change.
         before: The original code.
         after: The mutated code, which is empty if the code was removed.
         protocol: The mutated protocol, whose source is the mutated text.
@@ -32,14 +32,14 @@ class Mutation:
 
     sort: MutationOperator
     line: int
-    says: str
+    description: str
     before: str
     after: str
     protocol: Protocol
     warnings: tuple[Diagnostic, ...] = ()
 
     def __str__(self) -> str:
-        return f"line {self.line}: {self.says}"
+        return f"line {self.line}: {self.description}"
 
 
 def generate_mutants(protocol: Protocol, run: RunContext = DEFAULT_RUN) -> tuple[Mutation, ...]:
@@ -69,7 +69,7 @@ def _apply_edit(file: syntax.File, source: SourceText, slip: Edit, known_warning
     after = _extract_lines(text, slip.start, slip.start + len(slip.instead))
     if re.search(r"\b(\w+) := \1$", after):
         return None  # The mutant that removes the statement is equivalent and clearer.
-    return Mutation(slip.sort, source.line_of(slip.start), slip.says, before, after, protocol, new)
+    return Mutation(slip.sort, source.line_of(slip.start), slip.description, before, after, protocol, new)
 
 
 def _reparse(file: syntax.File, source: SourceText, slip: Edit, changed: Source) -> syntax.File:

@@ -37,13 +37,13 @@ class MutationOperator(Enum):
 
 @immutable
 class Edit:
-    """An edit that replaces the text from `start` to `end` with `instead`. `says` describes it."""
+    """An edit that replaces the text from `start` to `end` with `instead`. `description` describes it."""
 
     sort: MutationOperator
     start: int
     end: int
     instead: str
-    says: str
+    description: str
 
 
 @immutable
@@ -229,8 +229,8 @@ class _EditFinder:
         if not (isinstance(condition, syntax.Binary) and condition.operator == "and"):
             start = self.written.start(condition.span)
             end = self.written.end(condition.span)
-            says = f"make `if {self.written.get_text(start, end)}` always true"
-            yield Edit(MutationOperator.GUARD, start, end, "true", says)
+            description = f"make `if {self.written.get_text(start, end)}` always true"
+            yield Edit(MutationOperator.GUARD, start, end, "true", description)
 
     def _mutate_expressions(self, statement: syntax.Statement) -> Iterator[Edit]:
         """Mutate the expressions directly within a statement."""
@@ -291,8 +291,8 @@ class _EditFinder:
                 case syntax.Binary(operator, left, right) if operator in NEIGHBOURS:
                     start, end = self._locate_operator(left, right, operator)
                     new = NEIGHBOURS[operator]
-                    says = f"replace `{operator}` with `{new}` in `{self.written.get_span_text(part.span)}`"
-                    yield Edit(MutationOperator.COMPARISON, start, end, new, says)
+                    description = f"replace `{operator}` with `{new}` in `{self.written.get_span_text(part.span)}`"
+                    yield Edit(MutationOperator.COMPARISON, start, end, new, description)
                 case syntax.Binary("+" | "-" as operator, left, right):
                     yield self._remove(MutationOperator.SUM, self.written.end(left.span), self.written.end(right.span))
                     if isinstance(right, syntax.SetLiteral) and operator == "+":

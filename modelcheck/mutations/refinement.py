@@ -31,6 +31,6 @@ class Core:
             return error.reasons[0]
         except UnprovableError:
             return None
-        if result.stray is not None:
+        if result.unmatched is not None:
             return f"refinement is no longer proved: some step does not match any step of {self.protocol.name}"
         return None if result.undecided else ""

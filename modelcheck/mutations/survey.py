@@ -67,8 +67,8 @@ class Survey:
     """
 
     protocol: Protocol
-    asked: tuple[CandidateCheck, ...]
-    judged: tuple[MutantResult, ...]
+    candidate_checks: tuple[CandidateCheck, ...]
+    results: tuple[MutantResult, ...]
     untried: tuple[Mutation, ...]
     seconds: float
     is_over: bool
@@ -87,9 +87,9 @@ class OriginalViolatedError(Exception):
 class SurveyRun:
     """A mutation testing run.
 
-    `jobs` worker processes test mutants for at most `seconds` in total and `each` seconds per mutant, where 0 means
-    no limit. The first check runs on all mutants. Each later check runs only on those not yet killed, starting with
-    the quick test of whether the equivalent mutants now differ from the spec.
+    `jobs` worker processes test mutants for at most `seconds` in total. A time limit of 0 means no limit. The first
+    check runs on all mutants. Each later check runs only on those not yet killed, starting with the quick test of
+    whether the equivalent mutants now differ from the spec.
     """
 
     protocol: Protocol
@@ -97,14 +97,14 @@ class SurveyRun:
     options: Options
     jobs: int = 1
     seconds: float = 0.0
-    told: ProgressCallback | None = None
-    each: float = 0.0
+    on_result: ProgressCallback | None = None
+    seconds_per_mutant: float = 0.0
     cluster_cores: int = 0
     """If nonzero, test this many mutants at a time on the connected cluster instead of locally."""
     core: Protocol | None = None
     """The abstract spec that the spec claims to refine."""
-    _found: dict[int, MutantResult] = field(default_factory=dict)
-    _asked: list[CandidateCheck] = field(default_factory=list)
+    _results: dict[int, MutantResult] = field(default_factory=dict)
+    _candidate_checks: list[CandidateCheck] = field(default_factory=list)
     _until: float = 0.0
 
     def test_mutants(self, mutations: tuple[Mutation, ...] = ()) -> Survey:
@@ -121,7 +121,7 @@ class SurveyRun:
         try:
             mutations = mutations or generate_mutants(self.protocol, self._limit_run())
             for check in self.checks:
-                if not self._asked:
+                if not self._candidate_checks:
                     pending = {
                         number: MutantResult(mutation, UnclassifiedMutant("it was not tested"), ())
                         for number, mutation in enumerate(mutations)
@@ -134,13 +134,17 @@ class SurveyRun:
             is_over = False
         except KeyboardInterrupt:
             interrupted, is_over = True, False
-        judged = tuple(self._found[number] for number in sorted(self._found))
-        untried = tuple(mutation for number, mutation in enumerate(mutations) if number not in self._found)
+        judged = tuple(self._results[number] for number in sorted(self._results))
+        untried = tuple(mutation for number, mutation in enumerate(mutations) if number not in self._results)
         seconds = time.monotonic() - began
-        return Survey(self.protocol, tuple(self._asked), judged, untried, seconds, is_over, interrupted)
+        return Survey(self.protocol, tuple(self._candidate_checks), judged, untried, seconds, is_over, interrupted)
 
-    def _select_by_fate(self, fate: type[EquivalentMutant | SurvivingMutant]) -> dict[int, MutantResult]:
-        return {number: judged for number, judged in self._found.items() if isinstance(judged.fate, fate)}
+    def _select_by_fate(self, classification: type[EquivalentMutant | SurvivingMutant]) -> dict[int, MutantResult]:
+        return {
+            number: judged
+            for number, judged in self._results.items()
+            if isinstance(judged.classification, classification)
+        }
 
     def _run_check(self, check: Check, pending: dict[int, MutantResult], question: Stage) -> bool:
         """Run one check on the pending mutants, and return False if some remain untested for lack of time."""
@@ -150,7 +154,9 @@ class SurveyRun:
         if remaining < 0:
             return False
         limits = replace(self.options.limits, threads=self.jobs, seconds=remaining)
-        judge = Classifier(self.protocol, _sort_rows_by_size(check), self.options, each=self.each)
+        judge = Classifier(
+            self.protocol, _sort_rows_by_size(check), self.options, seconds_per_mutant=self.seconds_per_mutant
+        )
         memory, choice = MEMORY, self.options.choice
         if question is not Stage.DIFFERENCE:
             verdict = self._check_original(check, replace(self.options, limits=limits))
@@ -163,7 +169,7 @@ class SurveyRun:
                 judge = replace(judge, core=core if is_refined else None)
                 left_out += () if is_refined else (REFINES,)
             is_usable = question is Stage.FATE or verdict.coverage.complete
-            self._asked.append(CandidateCheck(check, left_out, "" if is_usable else verdict.reason))
+            self._candidate_checks.append(CandidateCheck(check, left_out, "" if is_usable else verdict.reason))
             if not is_usable:
                 return True
             largest = max((item.outcome.bytes for item in verdict.explorations if item.outcome is not None), default=0)
@@ -174,7 +180,9 @@ class SurveyRun:
                 choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
         limits = replace(self.options.limits, memory_bytes=memory)
         judge = replace(judge, options=replace(self.options, limits=limits, choice=choice, checkpoint_directory=None))
-        cache_key = self.options.run.cache.digest(("a planted mistake", replace(judge, each=0.0), question))
+        cache_key = self.options.run.cache.digest(
+            ("a planted mistake", replace(judge, seconds_per_mutant=0.0), question)
+        )
         if self.cluster_cores:
             return self._test_mutants(
                 lambda item: submit_to_cluster(_judge_remotely, judge, item, question, self._time_left()),
@@ -218,10 +226,10 @@ class SurveyRun:
 
         def record(number: int, result: MutantResult) -> None:
             nonlocal judged
-            self._found[number] = result
+            self._results[number] = result
             judged += 1
-            if self.told is not None:
-                self.told(result, judged, len(pending))
+            if self.on_result is not None:
+                self.on_result(result, judged, len(pending))
 
         for number, piece in pieces.items():
             if piece.found:
@@ -242,21 +250,27 @@ class SurveyRun:
                 number, began = running.pop(future)
                 result = _get_result(future, pending[number])
                 if self._is_final(result, began):
-                    pieces[number].save((result.fate, result.checks))
+                    pieces[number].save((result.classification, result.checks))
                 record(number, result)
 
     def _is_final(self, result: MutantResult, began: float) -> bool:
         """Return whether a retry would give the same result: no deadline passed, and the memory limit is fixed."""
-        if any(end and time.monotonic() >= end for end in (self._until, self.each and began + self.each)):
+        if any(
+            end and time.monotonic() >= end
+            for end in (self._until, self.seconds_per_mutant and began + self.seconds_per_mutant)
+        ):
             return False
-        return not isinstance(result.fate, UnclassifiedMutant) or STOPPED[Status.MEMORY] in result.fate.why
+        return (
+            not isinstance(result.classification, UnclassifiedMutant)
+            or STOPPED[Status.MEMORY] in result.classification.explanation
+        )
 
 
 def _get_cache_entry(
     cache: ResultCache, cache_key: str, before: MutantResult
 ) -> CacheEntry[tuple[Fate, tuple[str, ...]]]:
     """Return the cache entry for a mutant's classification and the checks that were run on it."""
-    return CacheEntry(cache, (cache_key, before.mutation.protocol.source.text, before.fate, before.checks))
+    return CacheEntry(cache, (cache_key, before.mutation.protocol.source.text, before.classification, before.checks))
 
 
 def _sort_rows_by_size(check: Check) -> Check:
@@ -324,5 +338,5 @@ def _get_result(future: Future[MutantResult], before: MutantResult) -> MutantRes
         return future.result()
     except BrokenProcessPool:
         return replace(
-            before, fate=UnclassifiedMutant("the worker process died, possibly because it ran out of memory")
+            before, classification=UnclassifiedMutant("the worker process died, possibly because it ran out of memory")
         )

@@ -56,7 +56,7 @@ class RefinesFile(Part):
 def refinement_to_json(refinement: Refinement) -> dict[str, Any]:
     """Convert a refinement result to values that `json.dumps` accepts."""
     follow, left = find_inherited_properties(refinement.pair)
-    stray = refinement.sizes[-1].stray
+    unmatched = refinement.sizes[-1].unmatched
     return to_builtins(
         RefinesFile(
             spec=spec_part(refinement.pair.full),
@@ -67,7 +67,7 @@ def refinement_to_json(refinement: Refinement) -> dict[str, Any]:
             invariants=list(dict.fromkeys(name for result in refinement.sizes for name in result.invariants)),
             follow=list(follow) if refinement.proved else [],
             left=left,
-            step=[] if stray is None else list(describe_unmatched_step(stray)),
+            step=[] if unmatched is None else list(describe_unmatched_step(unmatched)),
             not_decided=refinement.not_decided,
             recovery={claim.name: list(claim.sizes) for claim in refinement.recovery},
         )

@@ -25,8 +25,8 @@ def report(refinement: Refinement) -> Iterator[str | Trace]:
     """Yield the counterexample trace, if there is one, followed by the answer and its consequences."""
     pair, last = refinement.pair, refinement.sizes[-1]
     full, core = pair.full.name, pair.core.name
-    if last.stray is not None and last.stray.run is not None:
-        yield replace(last.stray.run, shows=Explanation(f"{core} cannot match the last step", ""))
+    if last.unmatched is not None and last.unmatched.run is not None:
+        yield replace(last.unmatched.run, shows=Explanation(f"{core} cannot match the last step", ""))
         yield ""
     match refinement.answer:
         case Answer.HOLDS:
@@ -39,10 +39,10 @@ def report(refinement: Refinement) -> Iterator[str | Trace]:
             yield f"whether {full} refines {core} is unknown, with {_format_sizes(pair, (last.size,))}"
         case _:
             assert_never(refinement.answer)
-    if last.stray is None:
+    if last.unmatched is None:
         yield "  the solver timed out; allow more time with --time"
     else:
-        yield from (f"  {line}" for line in describe_unmatched_step(last.stray))
+        yield from (f"  {line}" for line in describe_unmatched_step(last.unmatched))
         if not refinement.is_reached:
             yield (
                 f"  no run within {MAX_SEARCH_STATES:,} states takes this step. If the state is "
@@ -91,27 +91,28 @@ def _describe_coverage(refinement: Refinement) -> Iterator[str]:
         yield f"not checked in {full}: {format_property_list(pair.full, refinement.not_decided)}"
 
 
-def describe_unmatched_step(stray: UnmatchedStep) -> Iterator[str]:
+def describe_unmatched_step(unmatched: UnmatchedStep) -> Iterator[str]:
     """Describe an unmatched step, its image under the refinement mapping, and the steps that the core could take."""
-    both, name, done = stray.both, stray.name, stray.done
-    full, core = both.full, both.core
-    before = stray.before
-    if stray.step is None:
+    models, name, effect = unmatched.models, unmatched.name, unmatched.effect
+    full, core = models.full, models.core
+    before = unmatched.before
+    if unmatched.step is None:
         before = crash_process(full, full.kinds[name.kind], before, disk=True, up=True)
-    seen = both.apply_mapping(name, before)
+    seen = models.apply_mapping(name, before)
     yield f"{name} has {_describe_process(full, name, before)}"
-    step = f"{name} starts for the first time" if stray.step is None else describe_step(full, stray.step)
-    yield f"{step}: {_format_effect(full, name, before, done)}"
-    after = None if done.process is None else both.apply_mapping(name, done.process)
-    sent = tuple(item for item in done.sent if both.pair.declares_message(item.message))
-    yield f"mapped to {core.protocol.name}: {_format_effect(core, name, seen, done._replace(process=after, sent=sent))}"
-    options = both.list_core_matches(name, stray.before, stray.step)
-    if done.process is not None and any(item.process == after and set(sent) <= set(item.sent) for _, item in options):
+    step = f"{name} starts for the first time" if unmatched.step is None else describe_step(full, unmatched.step)
+    yield f"{step}: {_format_effect(full, name, before, effect)}"
+    after = None if effect.process is None else models.apply_mapping(name, effect.process)
+    sent = tuple(item for item in effect.sent if models.pair.declares_message(item.message))
+    mapped = effect._replace(process=after, sent=sent)
+    yield f"mapped to {core.protocol.name}: {_format_effect(core, name, seen, mapped)}"
+    options = models.list_core_matches(name, unmatched.before, unmatched.step)
+    if effect.process is not None and any(item.process == after and set(sent) <= set(item.sent) for _, item in options):
         own, other = (
-            "not lead" if item is None else f"lead with token {item}" for item in both.tokens(name, done.process)
+            "not lead" if item is None else f"lead with token {item}" for item in models.tokens(name, effect.process)
         )
         yield f"afterwards it would {own}, but in {core.protocol.name} it would {other}"
-    elif stray.step is None:
+    elif unmatched.step is None:
         first = options[0][1].process
         yield f"in {core.protocol.name} it " + (
             "fails" if first is None else f"starts with {_describe_process(core, name, first)}"
@@ -133,8 +134,8 @@ def _describe_process(model: Model, name: Name, process: ProcessState) -> str:
     return (", ".join(parts) or "no variables") + ("" if process.up else ", and is down")
 
 
-def _format_effect(model: Model, name: Name, before: ProcessState, done: EventEffect) -> str:
-    if done.process is None:
-        return "runtime error" + (f": {done.failure.reason}" if done.failure is not None else "")
-    changes = describe_changes(model, embed_process(model, name, before), embed_process(model, name, done.process))
-    return ", ".join((*changes, *describe_sends(model, done.sent))) or "no effect"
+def _format_effect(model: Model, name: Name, before: ProcessState, effect: EventEffect) -> str:
+    if effect.process is None:
+        return "runtime error" + (f": {effect.failure.reason}" if effect.failure is not None else "")
+    changes = describe_changes(model, embed_process(model, name, before), embed_process(model, name, effect.process))
+    return ", ".join((*changes, *describe_sends(model, effect.sent))) or "no effect"

@@ -33,12 +33,12 @@ class RefinementMappingError(Exception):
 class Pair:
     """A spec, its core and the refinement mapping.
 
-    `seen` maps each (process type, variable) of the core to an expression over a process of the full spec.
+    `mapping` maps each (process type, variable) of the core to an expression over a process of the full spec.
     """
 
     full: Protocol
     core: Protocol
-    seen: Mapping[tuple[str, str], ir.Expression]
+    mapping: Mapping[tuple[str, str], ir.Expression]
 
     def sizes(self, size: int) -> tuple[int, ...]:
         """Return the sizes of a model with `size` processes of each type."""

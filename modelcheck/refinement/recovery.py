@@ -83,7 +83,7 @@ def _list_shared_invariants(pair: Pair) -> list[str]:
     }
     unmapped = {
         name
-        for (_, name), value in pair.seen.items()
+        for (_, name), value in pair.mapping.items()
         if isinstance(value, Read) and isinstance(value.process, Self) and value.variable == name
     }
     return [

@@ -69,7 +69,7 @@ class ModelPair:
         kind = self.core.kinds[name.kind]
         scope = build_property_scope(self.full, embed_process(self.full, name, process), name)
         return ProcessState(
-            tuple(evaluate(self.pair.seen[kind.name, member.name], scope) for member in kind.variables),
+            tuple(evaluate(self.pair.mapping[kind.name, member.name], scope) for member in kind.variables),
             tuple(process.armed[self.full.timer_index[kind.name, member.name]] for member in kind.timers),
             process.up or not may_be_down((member for member in self.core.faults if member.up_to != 0), kind.name),
         )
@@ -103,22 +103,22 @@ class ModelPair:
         can_match = self.pair.may_suffer
         return [fault if can_match(fault, step.kind.value) else replace(fault, up_to=0) for fault in self.core.faults]
 
-    def is_of_core(self, name: Name, before: ProcessState, step: Step | None, done: EventEffect) -> bool:
+    def is_of_core(self, name: Name, before: ProcessState, step: Step | None, effect: EventEffect) -> bool:
         """Return whether the core can match a step, with both specs agreeing on leadership afterwards."""
-        key = name, before, step, done
+        key = name, before, step, effect
         if key not in self._known:
-            self._known[key] = self._is_of_core(name, before, step, done)
+            self._known[key] = self._is_of_core(name, before, step, effect)
         return self._known[key]
 
-    def _is_of_core(self, name: Name, before: ProcessState, step: Step | None, done: EventEffect) -> bool:
+    def _is_of_core(self, name: Name, before: ProcessState, step: Step | None, effect: EventEffect) -> bool:
         options = [handled for _, handled in self.list_core_matches(name, before, step)]
-        if done.process is None:
+        if effect.process is None:
             return any(item.process is None for item in options)
-        after = self.apply_mapping(name, done.process)
-        sent = {item for item in done.sent if self.pair.declares_message(item.message)}
+        after = self.apply_mapping(name, effect.process)
+        sent = {item for item in effect.sent if self.pair.declares_message(item.message)}
         if not any(item.process == after and sent <= set(item.sent) for item in options):
             return False
-        own, mapped_token = self.tokens(name, done.process)
+        own, mapped_token = self.tokens(name, effect.process)
         return self.core.protocol.leader is None or own == mapped_token
 
 
@@ -133,22 +133,22 @@ def build_model_pair(pair: Pair, size: int, founders: frozenset[int] | None = No
 class UnmatchedStep:
     """A step that the core cannot match. `step` is None for initialization, and `run` ends with the step if known."""
 
-    both: ModelPair
+    models: ModelPair
     name: Name
     before: ProcessState
     step: Step | None
-    done: EventEffect
+    effect: EventEffect
     run: Trace | None = None
 
 
-def find_unmatched_step(both: ModelPair, most: int) -> UnmatchedStep | None:
+def find_unmatched_step(models: ModelPair, most: int) -> UnmatchedStep | None:
     """Search up to `most` states breadth-first, and return the first step that the core cannot match, or None."""
-    model = both.full
+    model = models.full
     start = take_initial_step(model).state
     for name in (name for names in model.names for name in names):
         first = process_at_first(model, name)
-        if not both.is_of_core(name, first, None, done := initialize_process(model, name, first)):
-            return UnmatchedStep(both, name, first, None, done)
+        if not models.is_of_core(name, first, None, effect := initialize_process(model, name, first)):
+            return UnmatchedStep(models, name, first, None, effect)
     if start is None:
         return None
     paths: dict[State, tuple[Successor, ...]] = {start: ()}
@@ -161,9 +161,9 @@ def find_unmatched_step(both: ModelPair, most: int) -> UnmatchedStep | None:
             path, step = (*paths[state], successor), successor.step
             if step.process is not None and step.kind not in OF_NO_PROCESS:
                 before = process_state(model, state, step.process)
-                done = extract_effect(model, step.process, successor)
-                if not both.is_of_core(step.process, before, step, done):
-                    return UnmatchedStep(both, step.process, before, step, done, Trace(model, start, path))
+                effect = extract_effect(model, step.process, successor)
+                if not models.is_of_core(step.process, before, step, effect):
+                    return UnmatchedStep(models, step.process, before, step, effect, Trace(model, start, path))
             if successor.state is not None and successor.state not in paths:
                 paths[successor.state] = path
                 queue.append(successor.state)

@@ -36,14 +36,14 @@ class SolverTimeoutError(Exception):
 class SizeResult:
     """The result for `size` processes of each type.
 
-    `steps` counts the steps proved to match the core, assuming the `invariants`, which were proved as well. `stray`
+    `steps` counts the steps proved to match the core, assuming the `invariants`, which were proved as well. `unmatched`
     is an unmatched step, whose source state may be unreachable.
     """
 
     size: int
     steps: int
     invariants: tuple[str, ...]
-    stray: UnmatchedStep | None = None
+    unmatched: UnmatchedStep | None = None
     undecided: bool = False
 
 
@@ -51,7 +51,7 @@ def check_refinement_at_size(pair: Pair, size: int, seconds: float, run: RunCont
     """Check refinement at one size, with `seconds` per query. Raises UnprovableError if a spec cannot be encoded."""
     cache_key = run.cache.digest(("a refinement", pair, size))
     work = partial(_check_size, pair, size, min(seconds, run.seconds_left), cache_key, run)
-    return run.cache.compute(cache_key, work, lambda result: result.stray is None and not result.undecided)
+    return run.cache.compute(cache_key, work, lambda result: result.unmatched is None and not result.undecided)
 
 
 def _check_size(pair: Pair, size: int, seconds: float, cache_key: str, run: RunContext) -> SizeResult:
@@ -62,13 +62,13 @@ def _check_size(pair: Pair, size: int, seconds: float, cache_key: str, run: RunC
             invariants += queries.invariants
             for move in (queries.full.first, *queries.full.moves):
                 run.check()
-                stray = run.cache.compute(
+                unmatched = run.cache.compute(
                     (cache_key, kind.name, steps, move.step),
                     partial(queries.find_counterexample, move),
                     lambda result: result is None,
                 )
-                if stray is not None:
-                    return SizeResult(size, steps, tuple(invariants), stray)
+                if unmatched is not None:
+                    return SizeResult(size, steps, tuple(invariants), unmatched)
                 steps += 1
         except SolverTimeoutError:
             return SizeResult(size, steps, tuple(invariants), undecided=True)
@@ -111,7 +111,7 @@ class _RefinementQueries:
     def _seen(self) -> Own:
         """The state before the step, under the refinement mapping."""
         full, core = self.full, self.core
-        mapped = {name: full.read(self.pair.seen[self.kind, name], of) for name, of in core.types.items()}
+        mapped = {name: full.read(self.pair.mapping[self.kind, name], of) for name, of in core.types.items()}
         mapped |= {name: full.before[name] for name in core.before.keys() - mapped.keys()}
         return mapped if core.may_be_down else mapped | {UP: (z3.BoolVal(True),)}
 
@@ -236,7 +236,7 @@ class _RefinementQueries:
 
         founding = (words.founders(kind_of(variable.type)) for variable in find_founder_variables(self.pair.full))
         founders = next((frozenset(n for n, item in enumerate(held) if evaluate(item)) for held in founding), None)
-        both = build_model_pair(self.pair, self.size, founders)
+        models = build_model_pair(self.pair, self.size, founders)
         me, *parameters = (value(held, of) for held, of in self._iter_parameters(move))
         name = Name(self.kind, me)
         timers = words.setting.kinds[self.kind].timers
@@ -250,17 +250,19 @@ class _RefinementQueries:
             sender = Name(words.setting.messages[step.name].sender, parameters[0])
             step = step._replace(name="", packet=Packet(step.name, sender, name, tuple(parameters[1:])))
         if move.step is FIRST:
-            stray = UnmatchedStep(both, name, before, None, initialize_process(both.full, name, before))
+            unmatched = UnmatchedStep(models, name, before, None, initialize_process(models.full, name, before))
         else:
-            model = replace(both.full, network=both.core.network)
+            model = replace(models.full, network=models.core.network)
             offer = next(
                 item
                 for item in iter_candidate_steps(model, embed_process(model, name, before, step.packet))
                 if item.step == step
             )
-            stray = UnmatchedStep(both, name, before, step, extract_effect(model, name, offer.taken()))
-        assert not both.is_of_core(name, before, stray.step, stray.done), "the solver and the reference differ"
-        return stray
+            unmatched = UnmatchedStep(models, name, before, step, extract_effect(model, name, offer.taken()))
+        assert not models.is_of_core(name, before, unmatched.step, unmatched.effect), (
+            "the solver and the reference differ"
+        )
+        return unmatched
 
 
 def _encode_equality(first: FlatValue, second: FlatValue) -> Formula:

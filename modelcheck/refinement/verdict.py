@@ -39,7 +39,7 @@ class Refinement:
 
     @property
     def proved(self) -> tuple[int, ...]:
-        return tuple(result.size for result in self.sizes if result.stray is None and not result.undecided)
+        return tuple(result.size for result in self.sizes if result.unmatched is None and not result.undecided)
 
     @property
     def not_decided(self) -> list[str]:
@@ -75,10 +75,12 @@ def check_refinement(pair: Pair, sizes: Iterable[int], seconds: float, run: RunC
     for size in sizes:
         run.report(f"proving for {size} of each process type")
         last = check_refinement_at_size(pair, size, seconds, run)
-        if last.stray is not None:
+        if last.unmatched is not None:
             run.report("found a step that the abstract spec cannot match; searching for a run that takes it")
-            stray = find_unmatched_step(build_model_pair(pair, size), MAX_SEARCH_STATES)
-            return Refinement(pair, (*results, replace(last, stray=stray or last.stray)), stray is not None)
+            unmatched = find_unmatched_step(build_model_pair(pair, size), MAX_SEARCH_STATES)
+            return Refinement(
+                pair, (*results, replace(last, unmatched=unmatched or last.unmatched)), unmatched is not None
+            )
         results.append(last)
         if last.undecided:
             break

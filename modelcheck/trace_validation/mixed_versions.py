@@ -55,7 +55,7 @@ class Side:
         if line.event == "timeout" and line.name:
             line.name = by.timers.get(line.name, line.name)
         elif line.sender is None and line.step != 1:
-            line.event = by.asked.get(line.event, line.event)
+            line.event = by.requests.get(line.event, line.event)
         if by.values:
             line.arguments = self._rename_values(line.arguments, 0)
             line.message = self._rename_values(line.message, 1)

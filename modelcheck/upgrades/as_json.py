@@ -90,8 +90,8 @@ class UpgradeFile(Part):
 def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
     """Convert the result to values that `json.dumps` accepts."""
     alone: Literal["old", "new"] | None = None
-    if upgrade.alone is not None:
-        alone = "old" if upgrade.alone is upgrade.old else "new"
+    if upgrade.violated_alone is not None:
+        alone = "old" if upgrade.violated_alone is upgrade.old else "new"
     back, freely, stopped = (
         None if scenario is None else _convert_scenario(scenario)
         for scenario in (upgrade.back, upgrade.freely, upgrade.stopped)
@@ -101,9 +101,9 @@ def upgrade_to_json(upgrade: Upgrade) -> dict[str, Any]:
             old=spec_part(upgrade.old),
             new=spec_part(upgrade.new),
             exit_status=EXIT_STATUS[upgrade.answer],
-            carried=_convert_succession(upgrade.out.mixed.succession),
+            carried=_convert_succession(upgrade.rolling.mixed.succession),
             wrong_alone=alone,
-            out=_convert_scenario(upgrade.out),
+            out=_convert_scenario(upgrade.rolling),
             back=back,
             freely=freely,
             stopped=stopped,

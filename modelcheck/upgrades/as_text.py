@@ -18,11 +18,11 @@ from oneleader.spec.upgrade import SpecChange, find_confirmation_change, find_mi
 
 def report(upgrade: Upgrade, old: str, new: str) -> Iterator[str | Trace]:
     """Yield the counterexample trace, if there is one, followed by the answer and its assumptions."""
-    wrong = upgrade.wrong
+    wrong = upgrade.violated_scenario
     if wrong is not None and wrong.trace is not None:
         yield wrong.trace
         yield ""
-    if upgrade.is_a_stop:
+    if upgrade.is_restart_only:
         yield from _describe_full_restart(upgrade, old, new)
     else:
         yield from _describe_rollout(upgrade, old, new)
@@ -37,7 +37,7 @@ def _summarize_unchecked(upgrade: Upgrade) -> str:
 
 
 def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
-    failing = upgrade.wrong
+    failing = upgrade.violated_scenario
     yield f"{old} -> {new}: {format_answer(upgrade, old, new)}"
     if failing is not None:
         yield from (f"  {line}" for line in _describe_violation(upgrade, failing, old, new))
@@ -45,11 +45,11 @@ def _describe_rollout(upgrade: Upgrade, old: str, new: str) -> Iterator[str]:
         yield "  the specs are equivalent: their nodes interoperate without --upgrades"
     else:
         yield "  a node switches specs when it restarts; messages sent before that may still arrive"
-    yield from (f"  {line}" for line in _describe_compatibility(upgrade.out.mixed.succession, old, new))
-    model = upgrade.out.decisive.model
+    yield from (f"  {line}" for line in _describe_compatibility(upgrade.rolling.mixed.succession, old, new))
+    model = upgrade.rolling.decisive.model
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
     scenarios = [
-        (f"rolling upgrade from {old} to {new}", upgrade.out),
+        (f"rolling upgrade from {old} to {new}", upgrade.rolling),
         (f"rollback from {new} to {old}", upgrade.back),
         ("repeated upgrades and rollbacks", upgrade.freely),
         ("full-cluster restart", upgrade.stopped),
@@ -72,15 +72,15 @@ def _describe_full_restart(upgrade: Upgrade, old: str, new: str) -> Iterator[str
         Answer.UNKNOWN: "unknown",
     }
     yield f"{old} -> {new}: {answers[upgrade.answer]}"
-    succession, model = upgrade.out.mixed.succession, upgrade.out.decisive.model
-    yield from (f"  {line}" for line in _describe_restart_result(upgrade.out, old, new))
-    if get_violated_property(upgrade.out) not in ("", SOMEBODY_CAN_LEAD) and (
-        names := _find_reset_variables(upgrade, upgrade.out)
+    succession, model = upgrade.rolling.mixed.succession, upgrade.rolling.decisive.model
+    yield from (f"  {line}" for line in _describe_restart_result(upgrade.rolling, old, new))
+    if get_violated_property(upgrade.rolling) not in ("", SOMEBODY_CAN_LEAD) and (
+        names := _find_reset_variables(upgrade, upgrade.rolling)
     ):
         yield f"  {_suggest_begin(names[0])}"
     yield f"  {_describe_durable_state(succession)}"
     yield f"  network: {describe_network(model.network)}; faults: {describe_model_faults(model)}"
-    yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.out))
+    yield from (f"  {line}" for line in _describe_scenario("full-cluster restart", upgrade.rolling))
 
 
 def format_answer(upgrade: Upgrade, old: str, new: str) -> str:
@@ -95,15 +95,16 @@ def format_answer(upgrade: Upgrade, old: str, new: str) -> str:
         case Answer.UNKNOWN:
             return "unknown" if upgrade.proof is None else "safe within the bounds, but not proved"
         case Answer.VIOLATED:
-            if upgrade.alone is not None:
+            if upgrade.violated_alone is not None:
                 return (
-                    f"cannot be assessed: {old if upgrade.alone is upgrade.old else new} is violated even without an "
-                    "upgrade"
+                    f"cannot be assessed: {_name_violated_spec(upgrade, old, new)} is violated even without an upgrade"
                 )
-            if upgrade.wrong is upgrade.out:
+            if upgrade.violated_scenario is upgrade.rolling:
                 return "unsafe for a rolling upgrade"
             return "safe for a rolling upgrade, but " + (
-                "not for a rollback" if upgrade.wrong is upgrade.back else "roll back only after all nodes are upgraded"
+                "not for a rollback"
+                if upgrade.violated_scenario is upgrade.back
+                else "roll back only after all nodes are upgraded"
             )
         case _:
             assert_never(upgrade.answer)
@@ -117,12 +118,12 @@ def _describe_violation(upgrade: Upgrade, failing: ScenarioResult, old: str, new
         yield "after the run above, no leader can be elected"
     else:
         yield f"{name} is violated in the run above"
-    if upgrade.alone is not None:
-        yield f"fix {old if upgrade.alone is upgrade.old else new} first; `oneleader check` shows the violation"
+    if upgrade.violated_alone is not None:
+        yield f"fix {_name_violated_spec(upgrade, old, new)} first; `oneleader check` shows the violation"
         return
     if upgrade.stopped is not None:
         yield from _describe_restart_result(upgrade.stopped, old, new)
-    elif failing is upgrade.out:
+    elif failing is upgrade.rolling:
         yield "a full-cluster restart can be checked only for specs with one process type"
     if name != SOMEBODY_CAN_LEAD and (names := _find_reset_variables(upgrade, failing)):
         yield _suggest_begin(names[0])
@@ -204,3 +205,7 @@ def _describe_scenario(label: str, result: ScenarioResult) -> Iterator[str]:
             yield f"  checked: {claims}; {search.outcome.states:,} states{orbits}; {search.outcome.seconds:.1f} s"
             for bound in sorted(search.outcome.reached):
                 yield f"  the bound {bound} was reached; runs that exceed it are not covered"
+
+
+def _name_violated_spec(upgrade: Upgrade, old: str, new: str) -> str:
+    return old if upgrade.violated_alone is upgrade.old else new

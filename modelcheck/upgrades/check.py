@@ -46,19 +46,19 @@ class Upgrade:
     """The results of an upgrade check. Scenarios that were not checked are None.
 
     Attributes:
-        out: The rolling upgrade, in which each node switches to the new spec once.
+        rolling: The rolling upgrade, in which each node switches to the new spec once.
         back: The rollback, in which each node switches from the new spec to the old one once.
         freely: Each node switches any number of times, as when an upgrade is abandoned halfway.
-        alone: The spec that has the same violation even without an upgrade, if any.
+        violated_alone: The spec that has the same violation even without an upgrade, if any.
         stopped: The full-cluster restart, in which all nodes stop before any runs the new spec.
     """
 
     old: Protocol
     new: Protocol
-    out: ScenarioResult
+    rolling: ScenarioResult
     back: ScenarioResult | None = None
     freely: ScenarioResult | None = None
-    alone: Protocol | None = None
+    violated_alone: Protocol | None = None
     stopped: ScenarioResult | None = None
     proof: ProofAttempt | None = None
     """The attempt to prove token safety for any number of processes that switch any number of times."""
@@ -69,44 +69,44 @@ class Upgrade:
         names = dict.fromkeys(name for spec in (self.old, self.new) for name in property_names(spec))
         declared = {claim.name for spec in (self.old, self.new) for claim in spec.properties}
         decided = [
-            set(property_names(result.verdict.protocol)) - set(result.verdict.not_decided) for result in self.asked
+            set(property_names(result.verdict.protocol)) - set(result.verdict.not_decided) for result in self.scenarios
         ]
         return [
             name for name in names if name in declared or not all(name in decided_names for decided_names in decided)
         ]
 
     @property
-    def is_a_stop(self) -> bool:
+    def is_restart_only(self) -> bool:
         """Whether only the full-cluster restart was checked."""
-        return self.out is self.stopped
+        return self.rolling is self.stopped
 
     @property
-    def asked(self) -> tuple[ScenarioResult, ...]:
+    def scenarios(self) -> tuple[ScenarioResult, ...]:
         """The results that determine the overall answer."""
-        return tuple(result for result in (self.out, self.back, self.freely) if result is not None)
+        return tuple(result for result in (self.rolling, self.back, self.freely) if result is not None)
 
     @property
-    def wrong(self) -> ScenarioResult | None:
+    def violated_scenario(self) -> ScenarioResult | None:
         """The first scenario that has a violation, if any."""
-        return next((result for result in self.asked if result.answer is Answer.VIOLATED), None)
+        return next((result for result in self.scenarios if result.answer is Answer.VIOLATED), None)
 
     @property
     def answer(self) -> Answer:
-        if self.wrong is not None:
+        if self.violated_scenario is not None:
             return Answer.VIOLATED
         is_proved = self.proof is None or not self.proof.reason
         return (
             Answer.HOLDS
-            if is_proved and all(result.answer is Answer.HOLDS for result in self.asked)
+            if is_proved and all(result.answer is Answer.HOLDS for result in self.scenarios)
             else Answer.UNKNOWN
         )
 
 
-Begins = Callable[[str], None]
+ScenarioCallback = Callable[[str], None]
 """A progress callback that receives the name of each scenario before it is checked."""
 
 
-def ask(
+def check_upgrade(
     old: Protocol,
     new: Protocol,
     world: World,
@@ -115,7 +115,7 @@ def ask(
     back: bool,
     freely: bool,
     stop: bool = False,
-    begins: Begins = lambda _: None,
+    on_scenario: ScenarioCallback = lambda _: None,
 ) -> Upgrade:
     """Check whether a cluster can be upgraded from `old` to `new`.
 
@@ -129,9 +129,9 @@ def ask(
     # The specs may not understand each other's messages, so a node may have to catch up one term at a time.
     assumes_bounds = REBASED not in options.choice.reductions
 
-    def check_scenario(first: Protocol, second: Protocol, way: UpgradeMode, label: str) -> ScenarioResult:
-        begins(label)
-        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), way)
+    def check_scenario(first: Protocol, second: Protocol, mode: UpgradeMode, label: str) -> ScenarioResult:
+        on_scenario(label)
+        cluster = build_mixed_cluster(first, second, replace(world, by_old=first is new), mode)
         proving = replace(options, recovery_prover=ScheduleProver(assumes_bounds=assumes_bounds, lemmas=cluster.lemmas))
         return ScenarioResult(cluster, run_check(cluster.protocol, cluster.check, proving))
 
@@ -149,13 +149,13 @@ def ask(
         upgrade = replace(
             upgrade, freely=check_scenario(old, new, UpgradeMode.FREELY, "repeated upgrades and rollbacks")
         )
-    if upgrade.wrong is None:
+    if upgrade.violated_scenario is None:
         return upgrade
-    name = get_violated_property(upgrade.wrong)
+    name = get_violated_property(upgrade.violated_scenario)
     for spec in (old, new):
         if get_violated_property(check_scenario(spec, spec, UpgradeMode.NEVER, f"{spec.name} alone")) == name:
-            return replace(upgrade, alone=spec)
-    if upgrade.out is upgrade.wrong and len(new.kinds) == 1:
+            return replace(upgrade, violated_alone=spec)
+    if upgrade.rolling is upgrade.violated_scenario and len(new.kinds) == 1:
         upgrade = replace(upgrade, stopped=check_scenario(old, new, UpgradeMode.STOPPED, "full-cluster restart"))
     return upgrade
 

@@ -50,7 +50,7 @@ def rename_apart(old: Protocol, new: Protocol, taken: frozenset[str], prefix: st
         apart = replace(
             apart,
             messages={entry.name: _make_fresh_name(prefix + entry.name, known) for entry in old.messages},
-            asked={name: prefix + name for name in request_names},
+            requests={name: prefix + name for name in request_names},
         )
     before = _define_majority(before, after, old)
     if _defines_quorum(before) and not _defines_quorum(after):
@@ -169,19 +169,19 @@ def _has_name(item: Item) -> bool:
 
 
 def _key(item: Any) -> tuple[str, str]:
-    sort = {syntax.HandlerItem: "asked", syntax.RecordItem: "types"}.get(type(item), "called")
+    sort = {syntax.HandlerItem: "requests", syntax.RecordItem: "types"}.get(type(item), "called")
     return sort, item.name.text
 
 
 def _extend_renaming(apart: Renaming, clashes: list[Item], prefix: str) -> Renaming:
     """Extend a renaming by adding `prefix` to the names of the clashing declarations."""
-    more: dict[str, dict[str, str]] = {"asked": {}, "types": {}, "called": {}}
+    more: dict[str, dict[str, str]] = {"requests": {}, "types": {}, "called": {}}
     for item in clashes:
         sort, name = _key(item)
         more[sort][name] = prefix + name
     return replace(
         apart,
-        asked={**apart.asked, **more["asked"]},
+        requests={**apart.requests, **more["requests"]},
         types={**apart.types, **more["types"]},
         called={**apart.called, **more["called"]},
     )

@@ -73,7 +73,7 @@ class MixedCluster:
     succession: SpecChange
     protocol: Protocol
     names: Names
-    way: UpgradeMode
+    mode: UpgradeMode
     renaming: Renaming
     """The renaming that was applied to the old spec."""
     lemmas: Protocol | None = None
@@ -84,7 +84,7 @@ class MixedCluster:
         return self.protocol.checks[0]
 
 
-def build_mixed_cluster(old: Protocol, new: Protocol, world: World, way: UpgradeMode) -> MixedCluster:
+def build_mixed_cluster(old: Protocol, new: Protocol, world: World, mode: UpgradeMode) -> MixedCluster:
     """Build a mixed cluster in which all nodes initially run the old spec.
 
     Raises:
@@ -93,7 +93,7 @@ def build_mixed_cluster(old: Protocol, new: Protocol, world: World, way: Upgrade
     """
     if any(fault.kind is FaultKind.DISK_LOSS for fault in world.faults or ()):
         raise IncompatibleSpecsError(("upgrades cannot be checked with disk loss; remove `disk loss` from --faults",))
-    cluster, sides = _build_without_check(old, new, world, way)
+    cluster, sides = _build_without_check(old, new, world, mode)
     protocol, source = cluster.protocol, cluster.protocol.source
     if world.within is not None:
         rows = check_from(world.within, protocol, "--within").rows
@@ -128,14 +128,14 @@ def build_unchecked_cluster(old: Protocol, new: Protocol, begun: tuple[Initializ
     return _build_without_check(old, new, World(begun=begun), UpgradeMode.FREELY)[0]
 
 
-def _build_without_check(old: Protocol, new: Protocol, world: World, way: UpgradeMode) -> tuple[MixedCluster, Sides]:
-    lineage = compare_for_upgrade(old, new, world.begun, talk=way is not UpgradeMode.STOPPED)
+def _build_without_check(old: Protocol, new: Protocol, world: World, mode: UpgradeMode) -> tuple[MixedCluster, Sides]:
+    lineage = compare_for_upgrade(old, new, world.begun, talk=mode is not UpgradeMode.STOPPED)
     names = _choose_names(old, new)
     own = frozenset((names.runs, names.installed, names.absent))
-    sides = rename_apart(old, new, own, f"{names.old}_", talk=way is not UpgradeMode.STOPPED)
-    text = "\n\n".join(_generate_spec(lineage, names, sides, world, way))
+    sides = rename_apart(old, new, own, f"{names.old}_", talk=mode is not UpgradeMode.STOPPED)
+    text = "\n\n".join(_generate_spec(lineage, names, sides, world, mode))
     protocol = _compile(Source(f"{names.old}_to_{names.new}.elect", text))
-    return MixedCluster(lineage, protocol, names, way, sides.renaming), sides
+    return MixedCluster(lineage, protocol, names, mode, sides.renaming), sides
 
 
 def _compile(source: Source) -> Protocol:
@@ -238,7 +238,7 @@ def _rename_bound(part: syntax.BoundPart, by: Renaming) -> syntax.BoundPart:
 # The text ------------------------------------------------------------------------------------------------------------
 
 
-def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World, way: UpgradeMode) -> Iterator[str]:
+def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World, mode: UpgradeMode) -> Iterator[str]:
     old, new = lineage.old, lineage.new
     ways = {
         UpgradeMode.NEVER: "All nodes run the same spec.",
@@ -247,9 +247,9 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
         "by restarting.",
         UpgradeMode.STOPPED: f"All nodes run {names.old}, then all are stopped, and then all run {names.new}.",
     }
-    yield f"# {ways[way]}\nprotocol {names.old}_to_{names.new}"
-    same = find_unchanged_kinds(old, new) if way is not UpgradeMode.STOPPED else frozenset[str]()
-    yield from _generate_declarations(names, sides, way, same)
+    yield f"# {ways[mode]}\nprotocol {names.old}_to_{names.new}"
+    same = find_unchanged_kinds(old, new) if mode is not UpgradeMode.STOPPED else frozenset[str]()
+    yield from _generate_declarations(names, sides, mode, same)
     network = world.network
     yield f"network: {_network(network, network) if network is not None else _network(old.network, new.network)}"
     allowed = tuple(_intersect_faults(old, new)) if world.faults is None else world.faults
@@ -260,20 +260,20 @@ def _generate_spec(lineage: SpecChange, names: Names, sides: Sides, world: World
     several = len(new.kinds) > 1
     for kind in new.kinds:
         kept = _collect_switch_values(lineage, sides, kind.name)
-        kind_way = UpgradeMode.NEVER if kind.name in same else way
+        kind_way = UpgradeMode.NEVER if kind.name in same else mode
         yield from build_switch_handlers(names, sides, kind_way, kind.name, f" at {kind.name}" if several else "", kept)
     called = (
         item for item in (*sides.new, *sides.old) if isinstance(item, syntax.DefinitionItem | syntax.ProcedureItem)
     )
     yield from dict.fromkeys(map(format_declaration, called))
-    yield from _generate_handlers(names, lineage, sides, way, same)
+    yield from _generate_handlers(names, lineage, sides, mode, same)
     is_alike = new.leader is not None and new.leader.kind in same
     # If quorums are per process and differ between the specs, neither determines which processes may be down.
     is_known = QUORUM not in sides.renaming.called or (
         find_local_quorum(old) is None and find_local_quorum(new) is None
     )
     spares = _both_use_quorums(sides) and is_known
-    yield from _generate_properties(names, sides, way, several, alike=is_alike, spares=spares)
+    yield from _generate_properties(names, sides, mode, several, alike=is_alike, spares=spares)
 
 
 def _collect_switch_values(lineage: SpecChange, sides: Sides, kind: str) -> ExclusiveVariables:
@@ -293,7 +293,7 @@ def _collect_switch_values(lineage: SpecChange, sides: Sides, kind: str) -> Excl
     return ExclusiveVariables({**old, **to_old}, {**new, **to_new}, old, new)
 
 
-def _generate_declarations(names: Names, sides: Sides, way: UpgradeMode, same: frozenset[str]) -> Iterator[str]:
+def _generate_declarations(names: Names, sides: Sides, mode: UpgradeMode, same: frozenset[str]) -> Iterator[str]:
     yield from dict.fromkeys(
         format_declaration(one) for one in (*sides.old, *sides.new) if isinstance(one, syntax.RecordItem)
     )
@@ -307,14 +307,14 @@ def _generate_declarations(names: Names, sides: Sides, way: UpgradeMode, same: f
             members += [one for one in other if (isinstance(one, syntax.TimerMember), one.name.text) not in known]
             head, *rest = format_declaration(replace(item, members=tuple(members))).split("\n")
             kind = item.name.text
-            own = [] if kind in same else [f"    {line}" for line in declare_version_variables(names, way, kind)]
+            own = [] if kind in same else [f"    {line}" for line in declare_version_variables(names, mode, kind)]
             yield "\n".join([head if members or not own else f"{head}:", *own, *rest])
     messages = {
         one.name.text: format_declaration(one)
         for one in (*sides.old, *sides.new)
         if isinstance(one, syntax.MessageItem)
     }
-    yield "\n".join([*messages.values(), *([f"message {names.absent}()"] if way is UpgradeMode.STOPPED else [])])
+    yield "\n".join([*messages.values(), *([f"message {names.absent}()"] if mode is UpgradeMode.STOPPED else [])])
 
 
 def _is_durable(member: syntax.Member) -> bool:
@@ -322,13 +322,13 @@ def _is_durable(member: syntax.Member) -> bool:
 
 
 def _generate_handlers(
-    names: Names, lineage: SpecChange, sides: Sides, way: UpgradeMode, same: frozenset[str]
+    names: Names, lineage: SpecChange, sides: Sides, mode: UpgradeMode, same: frozenset[str]
 ) -> Iterator[str]:
     """Yield the handlers of both specs. Identical ones appear once; others are guarded by the spec being run."""
     old, new = _group_by_event(sides.old, lineage.old), _group_by_event(sides.new, lineage.new)
     for event in dict.fromkeys((*new, *old)):
         ours, theirs = new.get(event, ()), old.get(event, ())
-        is_shared = way is not UpgradeMode.STOPPED and [format_declaration(handler) for handler in ours] == [
+        is_shared = mode is not UpgradeMode.STOPPED and [format_declaration(handler) for handler in ours] == [
             format_declaration(handler) for handler in theirs
         ]
         if event[0] in same or is_shared:
@@ -363,7 +363,7 @@ def _group_by_event(
 
 
 def _generate_properties(
-    names: Names, sides: Sides, way: UpgradeMode, several: bool, *, alike: bool, spares: bool
+    names: Names, sides: Sides, mode: UpgradeMode, several: bool, *, alike: bool, spares: bool
 ) -> Iterator[str]:
     """Yield the leader declaration for both specs, and the property that a leader can be elected.
 
@@ -375,7 +375,7 @@ def _generate_properties(
     conditions = [format_expression(item.condition) for item in (old, new)]
     tokens = [format_expression(item.token) for item in (old, new)]
     condition, token = conditions[1], tokens[1]
-    if conditions[0] != conditions[1] or way is UpgradeMode.STOPPED:
+    if conditions[0] != conditions[1] or mode is UpgradeMode.STOPPED:
         sides_of = zip((names.old, names.new), conditions, strict=True)
         condition = " or ".join(f"{names.runs} == {value} and ({item})" for value, item in sides_of)
     if tokens[0] != tokens[1]:
@@ -388,9 +388,9 @@ def _generate_properties(
     yield f"leader{at} if {names.leads}() with token {token}{elected}"
     first = next(item.name for item in sides.new if isinstance(item, syntax.ProcessItem))
     kind = new.kind or old.kind or first
-    if way is UpgradeMode.STOPPED:  # The property applies once all processes have restarted.
+    if mode is UpgradeMode.STOPPED:  # The property applies once all processes have restarted.
         yield f"recovers {SOMEBODY_CAN_LEAD}: exists n in {kind}: n.{names.runs} != {names.new} or n.{names.leads}()"
-    if way in (UpgradeMode.ONCE, UpgradeMode.NEVER):
+    if mode in (UpgradeMode.ONCE, UpgradeMode.NEVER):
         quorum = " with a quorum" + (f" of {kind}" if several else "") if spares else ""
         yield f"recovers {SOMEBODY_CAN_LEAD}{quorum}: exists n in {kind}: n.{names.leads}()"
 

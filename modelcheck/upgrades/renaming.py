@@ -20,7 +20,7 @@ Names = Mapping[str, str]
 class Renaming:
     """Maps from old names to new ones, by namespace. Process types are never renamed.
 
-    `values` covers variables and enumeration values, `called` definitions and procedures, and `asked` actions and
+    `values` covers variables and enumeration values, `called` definitions and procedures, and `requests` actions and
     inputs.
     """
 
@@ -28,7 +28,7 @@ class Renaming:
     timers: Names = field(default_factory=dict)
     called: Names = field(default_factory=dict)
     types: Names = field(default_factory=dict)
-    asked: Names = field(default_factory=dict)
+    requests: Names = field(default_factory=dict)
     messages: Names = field(default_factory=dict)
     local: Names = field(default_factory=dict)
 
@@ -136,7 +136,7 @@ class _Renamer:
 
     def _rename_handler(self, item: syntax.HandlerItem) -> syntax.HandlerItem:
         by = self.by
-        names = {"timeout": by.timers, "message": by.messages, "action": by.asked, "input": by.asked}.get(
+        names = {"timeout": by.timers, "message": by.messages, "action": by.requests, "input": by.requests}.get(
             item.event, {}
         )
         return replace(

@@ -60,10 +60,10 @@ class ExclusiveVariables:
     new_at_first: Mapping[str, str]
 
 
-def declare_version_variables(names: Names, way: UpgradeMode, kind: str) -> Lines:
+def declare_version_variables(names: Names, mode: UpgradeMode, kind: str) -> Lines:
     """Return the declarations of the variables that track which spec a process runs."""
     values = f"{names.old} | {names.new}"
-    match way:
+    match mode:
         case UpgradeMode.NEVER | UpgradeMode.FREELY:
             return [f"durable {names.runs}: {values} = {names.old}"]
         case UpgradeMode.ONCE:
@@ -74,7 +74,7 @@ def declare_version_variables(names: Names, way: UpgradeMode, kind: str) -> Line
                 f"durable {names.absent}: set of {kind} = {{}}",
             ]
         case _:
-            assert_never(way)
+            assert_never(mode)
 
 
 def name_switch_action(kind: str, *, several: bool) -> str:
@@ -83,7 +83,7 @@ def name_switch_action(kind: str, *, several: bool) -> str:
 
 
 def build_switch_handlers(
-    names: Names, sides: Sides, way: UpgradeMode, kind: str, at: str, kept: ExclusiveVariables
+    names: Names, sides: Sides, mode: UpgradeMode, kind: str, at: str, kept: ExclusiveVariables
 ) -> Iterator[str]:
     """Yield the handlers that start a process of type `kind` and switch its spec."""
     suffix = f"_{kind}" if at else ""
@@ -92,7 +92,7 @@ def build_switch_handlers(
     resets += [f"stop {timer}" for timer in _iter_timers(sides, kind)]
     to_new = [*_format_assignments(kept.new), *_format_assignments(kept.old_at_first)]
     to_old = [*_format_assignments(kept.old), *_format_assignments(kept.new_at_first)]
-    match way:
+    match mode:
         case UpgradeMode.NEVER:
             yield _format_block(f"on start{at}:", starts[1])  # Its other handlers also come from the new spec.
         case UpgradeMode.ONCE:
@@ -123,11 +123,11 @@ def build_switch_handlers(
                 f"    {names.absent} := {names.absent} + {{who}}"
             )
             all_stopped = f"{names.runs} == {names.stopped} and {names.absent} + {{self}} == {kind}"
-            begins = [*to_new, f"{names.absent} := {{}}", f"{names.runs} := {names.new}", *starts[1]]
-            yield _format_block(f"action start_all{suffix}{at} if {all_stopped}:", begins)
+            on_scenario = [*to_new, f"{names.absent} := {{}}", f"{names.runs} := {names.new}", *starts[1]]
+            yield _format_block(f"action start_all{suffix}{at} if {all_stopped}:", on_scenario)
             yield _format_block(f"on start{at}:", _branch_on_spec(names, starts, all_else=["pass"]))
         case _:
-            assert_never(way)
+            assert_never(mode)
 
 
 def _format_block(head: str, body: Lines) -> str:

@@ -53,15 +53,15 @@ def _diff(
     comparisons: list[SizeComparison] = []
     with exit_on_error():
         options = _build_options(new, request).with_run(context)
-        for two in _build_model_pairs(old, new, request, options, observed):
-            watch = watch_search(context.labelled(describe_sizes(two.mine)))
-            new_result = search(two, options.limits, watch, request.resume)
+        for problem in _build_model_pairs(old, new, request, options, observed):
+            watch = watch_search(context.labelled(describe_sizes(problem.subject)))
+            new_result = search(problem, options.limits, watch, request.resume)
             # Do not start another search after Ctrl-C.
             should_continue = new_result.status is not Status.CANCELLED
             old_result = (
-                search(two.turned, options.limits, watch, request.resume)
+                search(problem.reversed, options.limits, watch, request.resume)
                 if should_continue
-                else replace(new_result, two=two.turned)
+                else replace(new_result, problem=problem.reversed)
             )
             comparisons.append(SizeComparison(old_result, new_result))
             if _differs(comparisons[-1]) or _was_interrupted(comparisons[-1]):

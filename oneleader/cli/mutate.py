@@ -61,8 +61,8 @@ def _test_mutants(
             options.with_run(options.run.quiet()),
             jobs=options.run.jobs,
             seconds=request.seconds or 0.0,
-            told=_make_progress_callback(options.run.report),
-            each=request.each or 0.0,
+            on_result=_make_progress_callback(options.run.report),
+            seconds_per_mutant=request.each or 0.0,
             cluster_cores=cores,
             core=core,
         )
@@ -91,13 +91,13 @@ def _report_and_exit(survey: Survey, request: MutateOptions) -> None:
 
 
 def _compute_exit_status(survey: Survey) -> int:
-    if any(isinstance(mutant.fate, SurvivingMutant) for mutant in survey.judged):
+    if any(isinstance(mutant.classification, SurvivingMutant) for mutant in survey.results):
         return EXIT_STATUS[Answer.VIOLATED]
     return EXIT_STATUS[Answer.UNKNOWN if _is_incomplete(survey) else Answer.HOLDS]
 
 
 def _is_incomplete(survey: Survey) -> bool:
-    return not survey.is_over or any(isinstance(mutant.fate, UnclassifiedMutant) for mutant in survey.judged)
+    return not survey.is_over or any(isinstance(mutant.classification, UnclassifiedMutant) for mutant in survey.results)
 
 
 def _make_progress_callback(show_progress: Callable[[str], None]) -> Callable[[MutantResult, int, int], None]:
@@ -106,7 +106,7 @@ def _make_progress_callback(show_progress: Callable[[str], None]) -> Callable[[M
 
     def on_result(result: MutantResult, count: int, total: int) -> None:
         name = str(result.mutation)
-        (survivors.add if isinstance(result.fate, SurvivingMutant) else survivors.discard)(name)
+        (survivors.add if isinstance(result.classification, SurvivingMutant) else survivors.discard)(name)
         show_progress(f"{count} of {total} mutants tested, {len(survivors)} survived so far; {name}")
 
     return on_result

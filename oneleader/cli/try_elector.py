@@ -74,9 +74,11 @@ def run(request: TryOptions) -> None:
         ):
             results.tried.append(item)
             print_result(item)
-        failures = [item for item in results.tried if item.schedule in random_schedules and item.judgement.wrong]
+        failures = [
+            item for item in results.tried if item.schedule in random_schedules and item.judgement.active_faults
+        ]
         if failures:
-            smallest = min(failures, key=lambda item: len(item.schedule.strikes))
+            smallest = min(failures, key=lambda item: len(item.schedule.faults))
             results.shrunk = await player.shrink(smallest, reasons)
             if results.shrunk is not smallest and not request.as_json:
                 with handle_output_errors():
@@ -102,9 +104,9 @@ def run(request: TryOptions) -> None:
 
 def _compute_exit_status(all_tried: Sequence[TrialResult]) -> int:
     """Return the exit status. Without a violation, it is unknown if a scenario was undecided or all lacked a spec."""
-    if any(item.judgement.wrong for item in all_tried):
+    if any(item.judgement.active_faults for item in all_tried):
         return EXIT_STATUS[Answer.VIOLATED]
-    unplayed = {item.unplayed for item in all_tried}
+    unplayed = {item.skip_reason for item in all_tried}
     unknown = SkipReason.UNDECIDED in unplayed or unplayed == {SkipReason.NO_SPEC}
     return EXIT_STATUS[Answer.UNKNOWN if unknown else Answer.HOLDS]
 

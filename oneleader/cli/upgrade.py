@@ -26,7 +26,7 @@ from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
 from oneleader.modelcheck.upgrades.as_json import upgrade_to_json
 from oneleader.modelcheck.upgrades.as_text import report
-from oneleader.modelcheck.upgrades.check import ask
+from oneleader.modelcheck.upgrades.check import check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.proof import ProofAttempt, prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
@@ -72,7 +72,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 exit_if_incompatible(lambda: build_mixed_cluster(old, new, world, saved)).protocol.source.text,
             )
         result = exit_if_incompatible(
-            lambda: ask(
+            lambda: check_upgrade(
                 old,
                 new,
                 world,
@@ -80,7 +80,7 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
                 back=request.back,
                 freely=request.back,
                 stop=request.stop,
-                begins=context.report,
+                on_scenario=context.report,
             )
         )
         if request.prove and result.answer is Answer.HOLDS:
@@ -95,10 +95,14 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, request: UpgradeO
             print(json.dumps(upgrade_to_json(result), indent=2))
         else:
             show_report(report(result, *names))
-    if result.wrong is not None and result.wrong.trace is not None and request.trace is not None:
+    if (
+        result.violated_scenario is not None
+        and result.violated_scenario.trace is not None
+        and request.trace is not None
+    ):
         spec = request.trace.with_suffix(".elect")
-        write(spec, result.wrong.mixed.protocol.source.text)
-        save_trace(result.wrong.trace, request.trace, spec, "the run")
+        write(spec, result.violated_scenario.mixed.protocol.source.text)
+        save_trace(result.violated_scenario.trace, request.trace, spec, "the run")
     raise Exit(EXIT_STATUS[result.answer])
 
 

@@ -16,7 +16,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer
-from oneleader.modelcheck.upgrades.check import Upgrade, ask
+from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade
 from oneleader.modelcheck.upgrades.mixed_cluster import World
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -54,21 +54,21 @@ def _require_safe_upgrade(
     with exit_on_error():
         world = World(within=request.within, begun=parse_initializers(request.begin, old, new))
         result = exit_if_incompatible(lambda: _check_upgrade(old, new, world, options))
-    succession, stopped = result.out.mixed.succession, result.stopped
-    verdicts = (item.verdict for item in (*result.asked, stopped) if item is not None)
+    succession, stopped = result.rolling.mixed.succession, result.stopped
+    verdicts = (item.verdict for item in (*result.scenarios, stopped) if item is not None)
     if any(item.is_interrupted for verdict in verdicts for item in verdict.explorations):
         print("oneleader: nothing was written: the upgrade check was interrupted", file=sys.stderr)
         raise Exit(EXIT_STATUS[result.answer])
-    if result.out.answer is Answer.HOLDS and not result.is_a_stop:
+    if result.rolling.answer is Answer.HOLDS and not result.is_restart_only:
         return VerifiedUpgrade((succession, True), result.answer is Answer.HOLDS)
     if stopped is not None and stopped.answer is Answer.HOLDS:
         return VerifiedUpgrade((succession, False), False)
-    unknown = f"is not known to be safe ({result.out.decisive.reason})"
+    unknown = f"is not known to be safe ({result.rolling.decisive.reason})"
     outcome = "can elect two leaders, or none" if result.answer is Answer.VIOLATED else unknown
     print(
         f"oneleader: nothing was written: a cluster that upgrades from {old.name} to {new.name} {outcome}; for "
         f"details, run: oneleader upgrade {request.upgrades} "
-        f"{request.spec}{' --stop' if result.is_a_stop else ''}",
+        f"{request.spec}{' --stop' if result.is_restart_only else ''}",
         file=sys.stderr,
     )
     raise Exit(EXIT_STATUS[result.answer])
@@ -81,11 +81,11 @@ def _check_upgrade(old: Protocol, new: Protocol, world: World, options: Options)
         IncompatibleSpecsError: The specs are incompatible even with a restart.
     """
     try:
-        return ask(old, new, world, options, back=False, freely=True)
+        return check_upgrade(old, new, world, options, back=False, freely=True)
     except IncompatibleSpecsError as error:
         if not error.stop_may_do:
             raise
-    return ask(old, new, world, options, back=False, freely=False, stop=True)
+    return check_upgrade(old, new, world, options, back=False, freely=False, stop=True)
 
 
 def print_upgrade_advice(found: VerifiedUpgrade | None) -> None:

@@ -63,7 +63,7 @@ class Rejoiner:
         self._state = machine.State(registry.birth or 0, {number: Peer(self._draw_nonce()) for number in self._peers})
         self._began_at = self._warn_at = 0.0
         self._retry: asyncio.TimerHandle | None = None
-        self._may_be_backup = registry.promises.made
+        self._may_be_backup = registry.promises.is_stored
         self._vouches_from = math.inf
         """When the node starts to answer in round 2. Until then, it may be about to find that its own state is lost."""
         if self._get_term() < settings.config.tokens_above:

@@ -138,7 +138,7 @@ class Cluster:
         world = World(
             member.loop,
             Random(f"{self.seed} {name} {member.starts}"),
-            Promises(member.disk, made=False),
+            Promises(member.disk, is_stored=False),
             send,
             changed,
             failed,

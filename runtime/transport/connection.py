@@ -159,8 +159,8 @@ class Connection(asyncio.BufferedProtocol):
             else:
                 self._owner.on_payload(self, body)
         if not self._is_closing():
-            if self._frames.spoiled is not None:
-                self._abort_on_bad_frame(DropReason.OVERSIZE if self._frames.spoiled else DropReason.MALFORMED)
+            if self._frames.invalid_length is not None:
+                self._abort_on_bad_frame(DropReason.OVERSIZE if self._frames.invalid_length else DropReason.MALFORMED)
             else:
                 self._update_frame_timeout(got_frame)
 

@@ -22,18 +22,18 @@ class Frames:
     buffers nothing. It never buffers more than one incomplete frame plus the most recently added bytes.
     """
 
-    __slots__ = ("_at", "_held", "limit", "spoiled")
+    __slots__ = ("_at", "_held", "invalid_length", "limit")
 
     def __init__(self, limit: int) -> None:
         self.limit = limit
-        self.spoiled: int | None = None
+        self.invalid_length: int | None = None
         """The invalid length that made the parser give up, if any."""
         self._held = bytearray()
         self._at = 0
 
     def add(self, data: bytes | bytearray | memoryview) -> None:
         """Append the next bytes of the stream."""
-        if self.spoiled is None:
+        if self.invalid_length is None:
             self._held += data
 
     def take(self) -> bytes | None:
@@ -44,7 +44,7 @@ class Frames:
             return None
         length = int.from_bytes(self._held[self._at : begin], "big")
         if not 0 < length <= self.limit:
-            self.spoiled = length
+            self.invalid_length = length
             self._at = len(self._held)
             self._discard_consumed()
             return None

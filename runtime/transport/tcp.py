@@ -59,7 +59,7 @@ class TcpTransport:
         insecure: bool = False,
         limits: Limits | None = None,
         noted: Noted = lambda _, __: None,
-        met: PeerRegistry | None = None,
+        registry: PeerRegistry | None = None,
         greetings: Callable[[], tuple[bytes, ...]] = tuple,
         established: Callable[[Name, bool], None] = lambda _, __: None,
     ) -> None:
@@ -73,14 +73,14 @@ class TcpTransport:
         self._certificate_names = _default_names(cluster) | dict(certificate_names or {})
         self.own = None if tls is None else OwnCertificate(tls, self._certificate_names[cluster.me], logger)
         self._renewal_task: asyncio.Task[None] | None = None
-        self._registry = met
+        self._registry = registry
         self._greetings = greetings
         peers = frozenset(cluster.peers)
         self._terms = Terms(
             cluster.called or cluster.name, cluster.protocol, cluster.spec, cluster.me, peers, beside=cluster.beside
         )
-        if met is not None:
-            self._terms = replace(self._terms, known=met.known, accepts_rejoining=met.accepts_rejoining)
+        if registry is not None:
+            self._terms = replace(self._terms, known=registry.known, accepts_rejoining=registry.accepts_rejoining)
         self._stats = Stats()
         self._notices = Notices(logger, time.monotonic)
         self._links = {

@@ -139,7 +139,7 @@ def report(request: Request, world: World, found: Figures) -> str:
     return "\n".join(
         (
             f"seed {request.seed}, {request.nodes} nodes, {world.seconds:.0f} s",
-            f"{world.faults.total()} faults: {faults}; mended {world.mended} times",
+            f"{world.faults.total()} faults: {faults}; repaired {world.repairs} times",
             f"nodes: {world.starts} starts, {world.stores_failed} stops by a failed store",
             f"elections: {found.elections} won, and {found.tokens} of the tokens written with",
             f"blocks: {found.blocks}, with {found.transfers} transfers; {found.paused_overlaps} overlaps during pauses",

@@ -233,7 +233,7 @@ class Changing(World):
         """The change that was begun is ended, and nobody stays out who has its state."""
         self._ending = True
         await self.look()
-        await self.mend()
+        await self.repair()
         async for _ in self._operating:
             await asyncio.sleep(0.05)
             await self.look()

@@ -118,7 +118,7 @@ class Images:
     async def fail(self, node: int) -> bool:
         return await (self._pull if self.kinds[node] == "ext4" else self._fill)(node)
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         for node in sorted(self.full - self.pulled):
             (self._disk(node) / BALLAST).unlink(missing_ok=True)
         self.full.clear()
@@ -197,7 +197,7 @@ class Limits:
     def faults(self) -> list[Fault]:
         return [Fault("writes forbidden", 2, self._forbid)]
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         for node in self.full & self.running.keys():
             _limit(self.running[node], full=False)
         self.full.clear()
@@ -251,7 +251,7 @@ class Sound:
     async def fail(self, node: int) -> bool:
         return False
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         pass
 
     def close(self) -> None:

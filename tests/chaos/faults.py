@@ -48,7 +48,7 @@ class Network(Protocol):
 
     def faults(self) -> list[Fault]: ...
 
-    async def mend(self) -> None: ...
+    async def repair(self) -> None: ...
 
     async def close(self) -> None:
         """Leaves nothing behind; may be called when `open` has failed, and again."""
@@ -94,7 +94,7 @@ class Disks(Protocol):
         """Lets the next store of a running node fail, if that can be done."""
         ...
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Makes room on all disks."""
 
     def close(self) -> None:

@@ -122,7 +122,7 @@ class Namespaces:
             found.append(Fault("connections refused", 1, self._refuse))
         return found
 
-    async def mend(self) -> None:
+    async def repair(self) -> None:
         for one, other in sorted(self.cut):
             self._neighbour(one, other, _hardware(other))
         for node in sorted(self.unplugged):

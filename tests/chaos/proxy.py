@@ -137,7 +137,7 @@ class Proxies:
             Fault("connections refused", 1, self._refuse),
         ]
 
-    async def mend(self) -> None:
+    async def repair(self) -> None:
         for link in self.links.values():
             link.heal()
             link.delay = 0.0

@@ -46,7 +46,7 @@ class World:
     faults: Counter[str] = field(default_factory=Counter)
     starts: int = 0
     stores_failed: int = 0
-    mended: int = 0
+    repairs: int = 0
     seconds: float = 0.0
     problems: list[str] = field(default_factory=list)
     timers: dict[int, tuple[str, str]] = field(default_factory=dict)
@@ -183,11 +183,11 @@ class World:
             self._report(node, "resumed")
             self.paused.discard(node)
 
-    async def mend(self) -> None:
+    async def repair(self) -> None:
         """All is well again."""
-        self.mended += 1
-        await self.network.mend()
-        self.disks.mend()
+        self.repairs += 1
+        await self.network.repair()
+        self.disks.repair()
         for node in range(self.count):
             if self.disks.lost(node):
                 await self.kill(node)
@@ -206,17 +206,19 @@ class World:
             *self.more_faults(),
         ]
         weights = [fault.weight for fault in faults]
-        mending = sum(weights)  # as often as anything goes wrong
+        repair_weight = sum(weights)  # as often as anything goes wrong
         while time.monotonic() < began + seconds and not stop.is_set():
             await asyncio.sleep(self.random.expovariate(FAULTS_A_SECOND))
             await self.look()
             await self.meanwhile()
-            match self.random.choices(("fault", "mend", "start"), (mending, 0.3 * mending, 0.9 * mending))[0]:
+            match self.random.choices(
+                ("fault", "repair", "start"), (repair_weight, 0.3 * repair_weight, 0.9 * repair_weight)
+            )[0]:
                 case "fault":
                     (fault,) = self.random.choices(faults, weights)
                     self.faults[fault.name] += await fault.happens()
-                case "mend":
-                    await self.mend()
+                case "repair":
+                    await self.repair()
                 case "start":
                     node = self.random.randrange(self.count)
                     self.resume(node)
@@ -232,12 +234,12 @@ class World:
 
     async def settle(self) -> None:
         await self.look()
-        await self.mend()
+        await self.repair()
         before = written(self.writes)
         limit = time.monotonic() + SETTLING_SECONDS
         while written(self.writes) <= before:
             if time.monotonic() > limit:
-                self.problems.append(f"nobody leads {SETTLING_SECONDS:g} s after everything was mended")
+                self.problems.append(f"nobody leads {SETTLING_SECONDS:g} s after everything was repaired")
                 return
             await asyncio.sleep(0.05)
             await self.look()

@@ -156,7 +156,7 @@ def installed(form: str, world: World) -> dict[str, str]:
 @pytest.mark.parametrize("form", ["checkout", "editable", "wheel", "sdist", "editable sdist", *GIT_FORMS])
 def test_every_install_method_runs_and_uninstalls_cleanly(form: str, world: World) -> None:
     if form in GIT_FORMS and not (ROOT / ".git").exists():
-        pytest.skip("this is no clone")
+        pytest.skip("needs a git clone")
     environment = installed(form, world)
     world.lend_dependencies()
     stands_beside_theirs(world, **environment)

@@ -62,7 +62,7 @@ def test_mutate_time_limit_gives_unknown(spec: Path) -> None:
 
 @pytest.mark.slow_beyond(1)
 @pytest.mark.parametrize(
-    ("arguments", "says"),
+    ("arguments", "description"),
     [
         (("vote_forgotten",), "is violated even without mutations"),
         (("raft", "--jobs", "0"), "--jobs: expected 1 or more"),
@@ -71,10 +71,10 @@ def test_mutate_time_limit_gives_unknown(spec: Path) -> None:
         (("raft", "--check", "quick", "--within", "3 nodes"), "do not select a check by name"),
     ],
 )
-def test_mutate_rejects_invalid_options(arguments: tuple[str, ...], says: str) -> None:
+def test_mutate_rejects_invalid_options(arguments: tuple[str, ...], description: str) -> None:
     done = run_cli("mutate", *arguments)
     assert done.returncode == BAD_INPUT, done.stdout
-    assert says in done.stderr
+    assert description in done.stderr
     assert done.stdout == ""
 
 

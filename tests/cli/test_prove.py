@@ -160,7 +160,7 @@ def test_prove_uses_clauses_from_file(tmp_path: Path) -> None:
     given = ("--clauses", str(tmp_path / "my.invariant"), "--no-search", "--sizes", "3,any", "--out", folder)
     found = run("prove", ELECTION, *given)
     assert found.returncode == 0, found.stderr
-    assert "promises_are_kept" not in found.stdout, "it is no property of the spec"
+    assert "promises_are_kept" not in found.stdout, "it is not a property of the spec"
     checked = run("recheck", folder, ELECTION)
     assert checked.returncode == 0, checked.stdout
 

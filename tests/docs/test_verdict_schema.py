@@ -93,7 +93,7 @@ CASES: dict[str, tuple[Callable[[], Verdict], Answer]] = {
     "holds": (lambda: verdict(change=TAME), Answer.HOLDS),
     "holds, in Python": (lambda: verdict(options=Options(choice=Choice(EngineKind.PYTHON)), change=TAME), Answer.HOLDS),
     "vacuous": (lambda: verdict(change=(LEADER, "reachable much: term > 5\n")), Answer.VIOLATED),
-    "it can be put off for ever": (lambda: verdict(change=(LEADER, LED)), Answer.VIOLATED),
+    "it can be put off forever": (lambda: verdict(change=(LEADER, LED)), Answer.VIOLATED),
     "it comes about": (
         lambda: verdict(change=(LEADER, f"fairness: weak timeout, weak delivery\n{LED}")),
         Answer.HOLDS,

@@ -234,7 +234,7 @@ class Writer(Statements):
     def text(self) -> str:
         lines = ["protocol drawn", ""]
         if self.choose.chance(30):
-            lines += ['"A protocol drawn by chance."', ""]
+            lines += ['"A protocol generated at random."', ""]
         if self.named is not None:
             lines += [f"type {self.named.name} = {' | '.join(self.named.values)}", ""]
         for kind in self.kinds:

@@ -43,7 +43,7 @@ DISARMING = {*ENDS, StepKind.RECOVER}
 
 Rule = TypeVar("Rule", bound=Callable[..., None])
 AT_ONCE = 8
-"""So many messages are delivered one after the other at most."""
+"""The most messages that are delivered in a row."""
 
 
 def needs(*kinds: StepKind) -> Callable[[Rule], Rule]:
@@ -84,7 +84,7 @@ class Cluster(RuleBasedStateMachine):
     @precondition(lambda machine: machine.deliverable(new=True))
     @rule()
     def deliver_all(self) -> None:
-        """What is under way, and what that leads to, one after the other: by chance alone, hardly anybody leads."""
+        """Deliver the messages in flight and their replies, because random steps alone rarely elect a leader."""
         for _ in range(AT_ONCE):
             if not (found := self.deliverable(new=True)):
                 break
@@ -232,7 +232,7 @@ def test_generated_nodes_conform_to_model(name: str, faults: tuple[Fault, ...] |
 
 @pytest.mark.slow
 def test_random_runs_cover_step_kinds_and_elect_leaders() -> None:
-    """All kinds of step are taken, and somebody has led in many of the runs: none of this is agreed on in vain."""
+    """The runs take every kind of step and often elect a leader, so the agreement is not vacuous."""
     led: list[bool] = []
     kinds: set[StepKind] = set()
 

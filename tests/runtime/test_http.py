@@ -107,7 +107,7 @@ def test_leaderless_node_is_healthy_but_not_ready(tmp_path: Path) -> None:
                 "HTTP/1.1 200 OK",
                 "ok, but a leadership block is still running after leadership was lost\n",
             )
-            node.telling.explain_uncertainty = lambda: "node2 is old"  # type: ignore[method-assign]
+            node.announcer.explain_uncertainty = lambda: "node2 is old"  # type: ignore[method-assign]
             assert await ask(where, "/readyz") == ("HTTP/1.1 200 OK", "ok, but node2 is old\n")
 
     alone(tmp_path, look)

@@ -51,7 +51,7 @@ def test_leader_shutdown_triggers_fast_failover(tmp_path: Path, ports: list[int]
             async with asyncio.timeout(4.0):
                 number, token = await cluster.leader()
             assert token > first.state.term
-            assert cluster.nodes[number].replica.counts.hastened == 1
+            assert cluster.nodes[number].replica.counts.shortened_timers == 1
 
     asyncio.run(main())
 
@@ -377,7 +377,7 @@ def test_connection_reset_to_live_leader_triggers_no_election(tmp_path: Path, po
                     for connection in tuple(node.transport._open):
                         connection.abort()
                 await asyncio.sleep(0.2)
-            assert sum(node.replica.counts.hastened for node in cluster.nodes.values()) == 0
+            assert sum(node.replica.counts.shortened_timers for node in cluster.nodes.values()) == 0
             assert cluster.nodes[number].replica.token == token
 
     asyncio.run(main())

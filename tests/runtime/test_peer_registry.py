@@ -49,14 +49,14 @@ class Node:
         self.problems: list[Exception] = []
         self.got: list[tuple[Name, bytes]] = []
         process = replace(PROCESS, loses_disks=loses_disks)
-        self.met = PeerRegistry(
+        self.registry = PeerRegistry(
             self.store, me, ALL - {me}, process, "state", tell or self.notes.append, self.problems.append
         )
-        self.take = self.met.first(lambda sender, payload: self.got.append((sender, payload)))
-        self.terms = Terms("orders", "raft", ("5e",), me, ALL - {me}, self.met.birth, self.met.known)
+        self.take = self.registry.first(lambda sender, payload: self.got.append((sender, payload)))
+        self.terms = Terms("orders", "raft", ("5e",), me, ALL - {me}, self.registry.birth, self.registry.known)
 
     def begun(self) -> Node:
-        self.met.begin()
+        self.registry.begin()
         return self
 
 
@@ -74,23 +74,23 @@ def refused(dialling: Node, accepting: Node) -> Reason | None:
 
 def test_message_sender_is_persisted_and_announced() -> None:
     node = Node().begun()
-    node.met.handle_note(TWO, note(22))
-    assert not node.met.known
+    node.registry.handle_note(TWO, note(22))
+    assert not node.registry.known
     node.take(TWO, b"vote")
     assert node.got == [(TWO, b"vote")]
-    assert node.met.known == {TWO: 22}
+    assert node.registry.known == {TWO: 22}
     assert STATES.decode(node.notes[-1]).met == (("node", 1, 22),)
-    assert Node(fields=node.store.load()).met.known == {TWO: 22}
-    assert node.met.promises.load() == {}
+    assert Node(fields=node.store.load()).registry.known == {TWO: 22}
+    assert node.registry.promises.load() == {}
 
 
 def test_peer_with_durable_state_is_registered_from_greeting() -> None:
     node, other = Node().begun(), Node(TWO)
-    node.met.handle_note(TWO, other.met.greeting())
-    assert node.met.known == {}
-    other.met.promises.store({"term": b"\x01"})
-    node.met.handle_note(TWO, other.met.greeting())
-    assert node.met.known == {TWO: other.met.birth}
+    node.registry.handle_note(TWO, other.registry.greeting())
+    assert node.registry.known == {}
+    other.registry.promises.store({"term": b"\x01"})
+    node.registry.handle_note(TWO, other.registry.greeting())
+    assert node.registry.known == {TWO: other.registry.birth}
 
 
 def test_message_is_dropped_if_sender_cannot_be_persisted() -> None:
@@ -99,7 +99,7 @@ def test_message_is_dropped_if_sender_cannot_be_persisted() -> None:
             raise StorageError("full")
 
     node = Node()
-    node.met._store = Full()
+    node.registry._store = Full()
     node.begun().take(TWO, b"vote")
     assert node.got == []
     assert isinstance(node.problems[0], StorageError)
@@ -108,18 +108,18 @@ def test_message_is_dropped_if_sender_cannot_be_persisted() -> None:
 def test_peer_with_different_state_id_is_rejected() -> None:
     old, emptied, other = Node(TWO), Node(TWO), Node().begun()
     assert refused(old, other) is None
-    other.met.handle_note(TWO, old.met.greeting())
+    other.registry.handle_note(TWO, old.registry.greeting())
     other.take(TWO, b"vote")
     assert refused(old, other) is None
     assert refused(emptied, other) is Reason.STATE
-    other.met.handle_note(TWO, emptied.met.greeting())  # where the connection was there before
+    other.registry.handle_note(TWO, emptied.registry.greeting())  # where the connection was there before
     other.take(TWO, b"another vote")
     assert other.got == [(TWO, b"vote")]
 
 
 def test_rejection_includes_known_state_id() -> None:
     known, other = Node(TWO, {**create_initial_fields(), "term": b"\x01"}), Node().begun()
-    other.met.known[TWO] = 22
+    other.registry.known[TWO] = 22
     said = opening(Handshake(other.terms, TWO, None))
     state: Handshake | Name | Refusal = Handshake(known.terms, None, None)
     while said is not None and isinstance(state, Handshake):
@@ -128,14 +128,14 @@ def test_rejection_includes_known_state_id() -> None:
         said = None if turn.say is None else advance_handshake(Handshake(other.terms, TWO, None), turn.say).say
     assert isinstance(state, Refusal)
     assert (state.reason, state.by_peer, state.met) == (Reason.STATE, True, 22)
-    known.met.handle_refusal(ONE, state.met)
+    known.registry.handle_refusal(ONE, state.met)
     assert isinstance(known.problems[0], StateReplacedError)
 
 
 def test_first_release_node_is_accepted_without_state_id() -> None:
     node = Node().begun()
     node.take(TWO, b"vote")
-    assert node.met.known == {TWO: 0}
+    assert node.registry.known == {TWO: 0}
     node.take(TWO, b"vote")
     assert len(node.got) == len("ab")
     first = Node(TWO, {"term": b"\x01"})  # its file, opened by this version
@@ -145,10 +145,10 @@ def test_first_release_node_is_accepted_without_state_id() -> None:
 
 def test_spec_with_disk_loss_accepts_wiped_node() -> None:
     node = Node().begun()
-    node.met.known[TWO] = 22
+    node.registry.known[TWO] = 22
     emptied = Node(TWO, loses_disks=True)
     assert refused(emptied, node) is None
-    node.met.handle_note(TWO, emptied.met.greeting())
+    node.registry.handle_note(TWO, emptied.registry.greeting())
     node.take(TWO, b"vote")
     assert node.got == [(TWO, b"vote")]
 
@@ -156,22 +156,22 @@ def test_spec_with_disk_loss_accepts_wiped_node() -> None:
 def test_node_with_durable_state_ignores_later_impostor() -> None:
     blank, known = Node(), Node(fields={**create_initial_fields(), "term": b"\x01"})
     for node in (blank, known):
-        node.met.handle_refusal(TWO, None)
+        node.registry.handle_refusal(TWO, None)
     assert isinstance(blank.problems[0], StateReplacedError)
     assert not known.problems
-    assert known.met.birth is not None
-    known.met.handle_note(TWO, note(22, (ONE, known.met.birth + 1)))
+    assert known.registry.birth is not None
+    known.registry.handle_note(TWO, note(22, (ONE, known.registry.birth + 1)))
     assert not known.problems
-    known.met.handle_note(TWO, note(22, (ONE, known.met.birth - 1)))
+    known.registry.handle_note(TWO, note(22, (ONE, known.registry.birth - 1)))
     assert "node2 knows node1 by a different state file" in str(known.problems[0])
 
 
 def test_lowest_reported_state_id_is_kept() -> None:
     node = Node()
     for birth in (33, 22, 44):
-        node.met.handle_note(TWO, note(1, (THREE, birth), (Name("node", 9), 1)))
-    node.met.handle_note(TWO, b"\xc1")
-    assert node.met.known == {THREE: 22}
+        node.registry.handle_note(TWO, note(1, (THREE, birth), (Name("node", 9), 1)))
+    node.registry.handle_note(TWO, b"\xc1")
+    assert node.registry.known == {THREE: 22}
 
 
 def test_blank_node_waits_for_peers_before_starting() -> None:
@@ -183,19 +183,19 @@ def test_blank_node_waits_for_peers_before_starting() -> None:
 
     async def main() -> None:
         loop, asked, node = asyncio.get_running_loop(), Asked(), Node()
-        waiting = asyncio.ensure_future(node.met.wait_for_recognition(asked))
+        waiting = asyncio.ensure_future(node.registry.wait_for_recognition(asked))
         await asyncio.sleep(0)
         node.take(TWO, b"vote")
         assert not waiting.done()
         assert node.got == []
         asked.done = frozenset({TWO, THREE})
         await waiting
-        node.met.begin()
+        node.registry.begin()
         assert node.got == [(TWO, b"vote")]
         began = loop.time()
-        await Node().met.wait_for_recognition(Asked())  # nobody answers or turns it away
+        await Node().registry.wait_for_recognition(Asked())  # nobody answers or turns it away
         assert loop.time() - began >= PEER_WAIT_SECONDS * 0.99
-        await Node(fields={ROW: create_initial_fields()[ROW], "term": b"\x01"}).met.wait_for_recognition(Asked())
+        await Node(fields={ROW: create_initial_fields()[ROW], "term": b"\x01"}).registry.wait_for_recognition(Asked())
 
     asyncio.run(main())
 
@@ -206,8 +206,8 @@ def test_malformed_message_buffered_before_start_is_dropped() -> None:
     def received(sender: Name, payload: bytes) -> None:
         raise MalformedPayloadError
 
-    node.met.first(received)(TWO, b"nonsense")
-    node.met.begin()
+    node.registry.first(received)(TWO, b"nonsense")
+    node.registry.begin()
 
 
 class Simulated:
@@ -228,7 +228,7 @@ class Simulated:
         fields = {**kept, **self.cluster.members[name].disk.fields}
         node = self.nodes[name] = Node(name, fields, tell=lambda note: self.tell(name, note))
         receivers = self.cluster.network.receivers
-        receivers[name] = node.met.first(receivers[name])
+        receivers[name] = node.registry.first(receivers[name])
         self.connect()
         node.begun()
 
@@ -238,14 +238,14 @@ class Simulated:
     def connect(self) -> None:
         running = self.running()
         for name, node in running.items():
-            node.met.promises.made = bool(self.cluster.members[name].disk.fields)
+            node.registry.promises.is_stored = bool(self.cluster.members[name].disk.fields)
         for one, other in permutations(running, 2):
             if (one, other) in self.cluster.network.cut:
                 continue
             if refused(running[one], running[other]) is not None:
-                running[one].met.handle_refusal(other, running[other].met.known[one])
+                running[one].registry.handle_refusal(other, running[other].registry.known[one])
             elif refused(running[other], running[one]) is None:
-                running[other].met.handle_note(one, running[one].met.greeting())
+                running[other].registry.handle_note(one, running[one].registry.greeting())
         for name, node in running.items():
             if node.problems:  # it takes no part
                 self.cluster.kill(name)
@@ -253,7 +253,7 @@ class Simulated:
     def tell(self, sender: Name, note: bytes) -> None:
         for name, node in self.running().items():
             if name != sender and (sender, name) not in self.cluster.network.cut:
-                node.met.handle_note(sender, note)
+                node.registry.handle_note(sender, note)
 
     def empty(self, name: Name) -> None:
         self.cluster.kill(name)

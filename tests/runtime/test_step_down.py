@@ -121,4 +121,4 @@ def test_transfer_completes_if_old_leader_dies_immediately() -> None:
     assert scene.led() == (to, scene.cluster.members[to].replica)
     next_one = scene.cluster.members[to].replica
     assert next_one is not None
-    assert (next_one.state.term, next_one.counts.hastened) == (term + 1, 0)
+    assert (next_one.state.term, next_one.counts.shortened_timers) == (term + 1, 0)

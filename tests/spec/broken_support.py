@@ -12,8 +12,8 @@ from tests.paths import ROOT
 BROKEN = ROOT / "spec" / "broken"
 HEADER = re.compile(r"^# Shortest counterexample: (\w+), (\d+) steps, at (.+)\.$", re.MULTILINE)
 
-Mend = tuple[tuple[str, str], ...]
-MENDS: dict[str, Mend] = {
+Fix = tuple[tuple[str, str], ...]
+FIXES: dict[str, Fix] = {
     "auto_down": (("size(votes) > size(node - down)", "size(votes) > size(node)"),),
     "ballot_not_unique": (("if ballot >= promised:", "if ballot > promised:"),),
     "bully": (("leader if role == winner with", "leader if role == winner and quorum(accepted) with"),),
@@ -116,9 +116,9 @@ def found(exploration: Exploration) -> Promised:
     return Promised(first.checked.name, first.length, describe_sizes(exploration.model))
 
 
-def mended(name: str) -> str:
+def fixed_text(name: str) -> str:
     text = text_of(name)
-    for flaw, mend in MENDS[name]:
+    for flaw, fix in FIXES[name]:
         assert text.count(flaw) == 1, f"{flaw!r} stands in {name} {text.count(flaw)} times"
-        text = text.replace(flaw, mend)
+        text = text.replace(flaw, fix)
     return text

@@ -12,7 +12,7 @@ from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
-from tests.spec.broken_support import BROKEN, MENDS, Promised, found, mended, names, promised, text_of
+from tests.spec.broken_support import BROKEN, FIXES, Promised, fixed_text, found, names, promised, text_of
 
 EXPECTED_WARNINGS = {"lease_without_fence": ["W0605"], "lock_without_fence": ["W0605"]}
 """That nothing reads what was written is the flaw itself."""
@@ -35,7 +35,7 @@ def verdict(name: str, text: str, engine: EngineKind) -> Verdict:
 
 
 def test_every_broken_spec_has_a_fix() -> None:
-    assert names() == sorted(MENDS)
+    assert names() == sorted(FIXES)
 
 
 def test_readme_table_matches_spec_headers() -> None:
@@ -86,5 +86,5 @@ def test_python_engine_finds_same_violation_length(name: str) -> None:
 @pytest.mark.slow_beyond(3)
 @pytest.mark.parametrize("name", names())
 def test_broken_spec_holds_after_fix(name: str) -> None:
-    result = verdict(name, mended(name), EngineKind.AUTO)
+    result = verdict(name, fixed_text(name), EngineKind.AUTO)
     assert result.answer is Answer.HOLDS, result.reason

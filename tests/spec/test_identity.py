@@ -1,4 +1,4 @@
-"""Specs have one identity if they mean the same, and it is the same for ever."""
+"""Specs with the same meaning have the same identity, which never changes."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ def test_spec_names_include_released_versions() -> None:
     again = check(Source("raft.elect", f"{RAFT}# One more line.\n"))[0]
     first, *released, own = spec_names(again)
     assert (first, own) == (COMPATIBLE[identity_of(RAFT)], again.source.sha256)
-    assert tuple(released) == RELEASED[first]  # before its own: older nodes take the first that they are told
+    assert tuple(released) == RELEASED[first]  # Older nodes use the first identifier that they receive.
     assert len(spec_names(check(Source("raft.elect", changed(RAFT, "durable voted_for", "voted_for")))[0])) == 2
 
 

@@ -52,22 +52,22 @@ class Period:
 
 @immutable
 class Judgement:
-    """The result of a test. `two` holds the periods of certain split brain, and `idle` the gaps after activity
+    """The result of a test. `split_brain` holds the periods of certain split brain, and `idle` the gaps after activity
     began.
     """
 
     spans: tuple[Span, ...]
-    two: tuple[Period, ...]
+    split_brain: tuple[Period, ...]
     idle: tuple[Period, ...]
     end: float
-    still_two: bool
+    is_split_at_end: bool
     """Whether the split brain was still going on at the last poll."""
-    nobody: bool
+    is_idle_at_end: bool
     """Whether no copy was active at the end, for longer than the time limit."""
 
     @property
-    def wrong(self) -> bool:
-        return bool(self.two) or self.nobody
+    def active_faults(self) -> bool:
+        return bool(self.split_brain) or self.is_idle_at_end
 
 
 def group_into_spans(lines: Iterable[Line], apart: float) -> tuple[Span, ...]:

@@ -104,19 +104,19 @@ def _convert_result(program: Program, result: TrialResult) -> TriedPart:
         schedule.about,
         "; ".join(reason.sentence for reason in schedule.reasons),
         "; ".join(reason.source for reason in schedule.reasons),
-        result.unplayed is None,
+        result.skip_reason is None,
         schedule.pauses,
         _ms(result.lease),
-        _covering_period([struck.period for struck in result.struck]),
-        result.struck[0].copy if len({struck.copy for struck in result.struck}) == 1 else None,
+        _covering_period([struck.period for struck in result.injected]),
+        result.injected[0].copy if len({struck.copy for struck in result.injected}) == 1 else None,
         [
-            StruckPart(fault.deed.value, fault.copy, _ms(fault.period.begin), _ms(fault.period.end))
-            for fault in result.struck
+            StruckPart(fault.kind.value, fault.copy, _ms(fault.period.begin), _ms(fault.period.end))
+            for fault in result.injected
         ],
-        [_convert_period(period) for period in judgement.two],
-        not judgement.still_two if judgement.two else None,
+        [_convert_period(period) for period in judgement.split_brain],
+        not judgement.is_split_at_end if judgement.split_brain else None,
         [_convert_period(period) for period in judgement.idle],
-        judgement.nobody,
+        judgement.is_idle_at_end,
         [WorkPart(span.copy, span.start, _ms(span.first.by), _ms(span.last.by)) for span in judgement.spans],
         list(format_rerun_command(program, schedule)),
         list(result.others),

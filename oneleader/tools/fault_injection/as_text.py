@@ -24,16 +24,16 @@ def list_scenarios(schedules: Iterable[Schedule]) -> Iterator[str]:
 
 
 def name_server(program: Program) -> str:
-    return "kubernetes" if program.elsewhere is None else f"tcp://{program.elsewhere.place}"
+    return "kubernetes" if program.external_server is None else f"tcp://{program.external_server.address}"
 
 
 def format_rerun_command(program: Program, schedule: Schedule) -> tuple[str, ...]:
     """Return the command that reruns a scenario."""
     options = ["--schedule", schedule.name]
-    if program.elsewhere is not None:
-        options += [] if program.elsewhere.lease is None else ["--lease", f"{program.elsewhere.lease:g}s"]
-        if schedule.is_computed and program.elsewhere.spec:
-            options += ["--spec", program.elsewhere.spec]
+    if program.external_server is not None:
+        options += [] if program.external_server.lease is None else ["--lease", f"{program.external_server.lease:g}s"]
+        if schedule.is_computed and program.external_server.spec:
+            options += ["--spec", program.external_server.spec]
     if program.copies != 2:
         options += ["--copies", str(program.copies)]
     if program.printed is not None:
@@ -50,14 +50,14 @@ def describe_trial(trial: TrialResult, program: Program, *, ascii_only: bool) ->
     yield f"  {format_verdict(trial)}"
     if trial.note:
         yield f"  {trial.note}"
-    if judgement.wrong:
+    if judgement.active_faults:
         yield from (f'  why this fault can occur: "{reason.sentence}" ({reason.source})' for reason in schedule.reasons)
         yield f"  reproduce with: {shlex.join(format_rerun_command(program, schedule))}"
 
 
 def draw_timeline(trial: TrialResult, copies: int, *, ascii_only: bool) -> Iterator[str]:
     """Yield a timeline row for each copy and each fault, followed by the time axis."""
-    works, rests, strikes = "#.!" if ascii_only else "█·!"
+    works, rests, faults = "#.!" if ascii_only else "█·!"
     end = trial.judgement.end
 
     def drawn(periods: Sequence[Period], mark: str, otherwise: str) -> str:
@@ -71,40 +71,40 @@ def draw_timeline(trial: TrialResult, copies: int, *, ascii_only: bool) -> Itera
     for copy in range(1, copies + 1):
         work = [Period(span.first.by, span.last.by) for span in trial.judgement.spans if span.copy == copy]
         yield f"copy-{copy}  {drawn(work, works, rests)}"
-    for struck in trial.struck:
-        what = f"{struck.deed.value} " if len(trial.struck) > 1 else ""
-        whom = "on all copies" if struck.copy is None else f"on copy-{struck.copy}"
-        yield f"{'':6}  {drawn([struck.period], strikes, ' ')} {what}{whom}"
+    for struck in trial.injected:
+        what = f"{struck.kind.value} " if len(trial.injected) > 1 else ""
+        target = "on all copies" if struck.copy is None else f"on copy-{struck.copy}"
+        yield f"{'':6}  {drawn([struck.period], faults, ' ')} {what}{target}"
     numbers = [f"{end * tenth / 5:.1f}" for tenth in range(5)]
     yield f"{'':6}  {''.join(number.ljust(TIMELINE_COLUMNS // 5) for number in numbers)}{end:.1f} s"
-    yield f"{'':6}  ({works} the copy acts as the leader, {strikes} a fault is in effect)"
+    yield f"{'':6}  ({works} the copy acts as the leader, {faults} a fault is in effect)"
 
 
 def format_verdict(trial: TrialResult) -> str:
     judgement = trial.judgement
     parts = []
-    if judgement.two:
-        length = sum(period.length for period in judgement.two)
-        times = ", ".join(f"{period.begin:.2f} s to {period.end:.2f} s" for period in judgement.two)
-        ended = "it was still going on when the test stopped" if judgement.still_two else "it ended by itself"
+    if judgement.split_brain:
+        length = sum(period.length for period in judgement.split_brain)
+        times = ", ".join(f"{period.begin:.2f} s to {period.end:.2f} s" for period in judgement.split_brain)
+        ended = "it was still going on when the test stopped" if judgement.is_split_at_end else "it ended by itself"
         parts.append(f"SPLIT BRAIN for {_milliseconds(length)} ({times}); {ended}")
     longest = max((period.length for period in judgement.idle), default=0.0)
-    if judgement.nobody:
+    if judgement.is_idle_at_end:
         parts.append(f"NO LEADER for the last {judgement.idle[-1].length:.1f} s, although the server was available")
     elif longest:
         parts.append(f"no leader for {longest:.1f} s")
-    if not judgement.wrong:
-        parts.insert(0, "at most one leader at a time" if trial.unplayed is None else "skipped")
+    if not judgement.active_faults:
+        parts.insert(0, "at most one leader at a time" if trial.skip_reason is None else "skipped")
     return "; ".join(parts)
 
 
 def summarize_trials(all_tried: Sequence[TrialResult]) -> Iterator[str]:
     """Summarize the results. Scenarios with pauses are counted apart, so that pauses are not blamed for the rest."""
-    untried = [result for result in all_tried if result.unplayed is not None and not result.judgement.wrong]
+    untried = [result for result in all_tried if result.skip_reason is not None and not result.judgement.active_faults]
     for pauses, class_of in ((False, "without process pauses"), (True, "with process pauses")):
         own = [result for result in all_tried if result.schedule.pauses == pauses and result not in untried]
         played = Counter(result.schedule.name for result in own)
-        wrong = Counter(result.schedule.name for result in own if result.judgement.wrong)
+        wrong = Counter(result.schedule.name for result in own if result.judgement.active_faults)
         which = ", ".join(
             name if played[name] == 1 else f"{name} ({times} of {played[name]})" for name, times in wrong.items()
         )

@@ -79,4 +79,4 @@ def explain_cause(turns: Sequence[Turn], judgement: Judgement, answered: float) 
     newer = next(turn.copy for turn in reversed(turns) if turn.copy != late)
     explanation = f"copy-{late} received its reply only after copy-{newer} had taken over the lease"
     works = any(span.copy == late and span.last.after >= answered for span in judgement.spans)
-    return f"{explanation}, but it started working anyway" if judgement.two and works else explanation
+    return f"{explanation}, but it started working anyway" if judgement.split_brain and works else explanation

@@ -29,23 +29,23 @@ TTL = rb'"TTL": ?"([0-9.]+)(ms|s|m|h)?"'
 UNITS = {b"ms": 0.001, b"s": 1, b"": 1, b"m": 60, b"h": 3600}
 
 
-def detect_elector(heard: bytes) -> str | None:
-    return next((name for pattern, name in ELECTORS if re.search(pattern, heard, re.DOTALL)), None)
+def detect_elector(captured: bytes) -> str | None:
+    return next((name for pattern, name in ELECTORS if re.search(pattern, captured, re.DOTALL)), None)
 
 
-def detect_lease(heard: bytes) -> float | None:
+def detect_lease(captured: bytes) -> float | None:
     """Return the first requested lease duration in seconds, or None if it cannot be detected."""
-    if session := re.match(SESSION + rb"(.{4})", heard, re.DOTALL):
+    if session := re.match(SESSION + rb"(.{4})", captured, re.DOTALL):
         return int.from_bytes(session[1]) / 1000
-    if heard.startswith(b"PRI "):
+    if captured.startswith(b"PRI "):
         for pattern in GRANT:
-            if granted := re.search(pattern, heard, re.DOTALL):
+            if granted := re.search(pattern, captured, re.DOTALL):
                 return float(sum((byte & 0x7F) << 7 * at for at, byte in enumerate(granted[1])))
-    for command in re.finditer(SET, heard):
+    for command in re.finditer(SET, captured):
         words = [word.upper() for word in command[1].split(b"\r\n")[1::2]]
         for option, unit in ((b"PX", 0.001), (b"EX", 1)):
             if b"NX" in words and option in words[:-1] and (number := words[words.index(option) + 1]).isdigit():
                 return int(number) * unit
-    if ttl := re.search(TTL, heard):
+    if ttl := re.search(TTL, captured):
         return float(ttl[1]) * UNITS[ttl[2] or b""]
     return None

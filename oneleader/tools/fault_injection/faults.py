@@ -42,15 +42,15 @@ class FaultTarget(Enum):
 
 @immutable
 class ScheduledFault:
-    deed: FaultKind
-    lasts: float = 0
-    whom: FaultTarget = FaultTarget.LEADER
+    kind: FaultKind
+    duration: float = 0
+    target: FaultTarget = FaultTarget.LEADER
     at: float = 0
 
     def __str__(self) -> str:
-        until = "" if self.deed in AT_ONCE else f"-{self.at + self.lasts:.4g}"
-        return f"{self.deed.value}@{self.at:g}{until}" + (
-            "" if self.whom is FaultTarget.LEADER else f":{self.whom.value}"
+        until = "" if self.kind in AT_ONCE else f"-{self.at + self.duration:.4g}"
+        return f"{self.kind.value}@{self.at:g}{until}" + (
+            "" if self.target is FaultTarget.LEADER else f":{self.target.value}"
         )
 
 
@@ -66,7 +66,7 @@ class Reason:
 class Schedule:
     name: str
     about: str
-    strikes: tuple[ScheduledFault, ...] = ()
+    faults: tuple[ScheduledFault, ...] = ()
     reasons: tuple[Reason, ...] = ()
     is_computed: bool = False
     """Whether the faults are derived from a spec, using the program's own durations."""
@@ -75,7 +75,7 @@ class Schedule:
 
     @property
     def pauses(self) -> bool:
-        return any(strike.deed is FaultKind.PAUSE for strike in self.strikes)
+        return any(fault.kind is FaultKind.PAUSE for fault in self.faults)
 
 
 class SkipReason(Enum):
@@ -97,12 +97,12 @@ AFTER_REQUEST_PREFIX = "asked"
 
 
 def build_scenario(
-    strikes: tuple[ScheduledFault, ...], reasons: Mapping[FaultKind, Reason], *, asked: bool = False
+    faults: tuple[ScheduledFault, ...], reasons: Mapping[FaultKind, Reason], *, asked: bool = False
 ) -> Schedule:
     """Build a scenario whose name is its definition, as in `busy@0-2,crashed@2.5:other`."""
-    citations = dict.fromkeys(reasons[strike.deed] for strike in strikes)
-    name = ",".join([*([AFTER_REQUEST_PREFIX] if asked else []), *map(str, strikes)])
-    return Schedule(name, "custom scenario (times are in lease durations)", strikes, tuple(citations), asked=asked)
+    citations = dict.fromkeys(reasons[fault.kind] for fault in faults)
+    name = ",".join([*([AFTER_REQUEST_PREFIX] if asked else []), *map(str, faults)])
+    return Schedule(name, "custom scenario (times are in lease durations)", faults, tuple(citations), asked=asked)
 
 
 def read(text: str, reasons: Mapping[FaultKind, Reason]) -> Schedule:
@@ -118,27 +118,27 @@ def _parse_fault(text: str, reasons: Mapping[FaultKind, Reason]) -> ScheduledFau
     match = STRIKE.fullmatch(text)
     if match is None:
         raise InvalidScenarioError(f"invalid fault {text!r} (examples: 'cut-off@0.5-2.5', 'crashed@1:other')")
-    names = {deed.value: deed for deed in reasons}
+    names = {kind.value: kind for kind in reasons}
     if match[1] not in names:
         raise InvalidScenarioError(f"{text!r}: unknown fault {match[1]!r}; expected {', '.join(names)}")
-    deed = names[match[1]]
-    whoms = {whom.value: whom for whom in FaultTarget}
+    kind = names[match[1]]
+    whoms = {target.value: target for target in FaultTarget}
     if (match[4] or "leader") not in whoms:
         raise InvalidScenarioError(f"{text!r}: unknown target {match[4]!r}; expected {', '.join(whoms)}")
-    if (match[3] is None) != (deed in AT_ONCE):
+    if (match[3] is None) != (kind in AT_ONCE):
         wanted = (
             "is instantaneous, so it takes a single time"
-            if deed in AT_ONCE
+            if kind in AT_ONCE
             else "needs a start and an end, such as 0.5-2.5"
         )
-        raise InvalidScenarioError(f"{text!r}: {deed.value} {wanted}")
+        raise InvalidScenarioError(f"{text!r}: {kind.value} {wanted}")
     try:
         begin = float(match[2])
         end = begin if match[3] is None else float(match[3])
     except ValueError:
         raise InvalidScenarioError(f"{text!r}: times must be numbers, in lease durations") from None
-    if not begin <= end <= MAX_FAULT_LEASES or (begin == end and deed not in AT_ONCE):
+    if not begin <= end <= MAX_FAULT_LEASES or (begin == end and kind not in AT_ONCE):
         raise InvalidScenarioError(
             f"{text!r}: the fault must end after it starts, and within {MAX_FAULT_LEASES:g} lease durations"
         )
-    return ScheduledFault(deed, round(end - begin, 6), whoms[match[4] or "leader"], begin)
+    return ScheduledFault(kind, round(end - begin, 6), whoms[match[4] or "leader"], begin)

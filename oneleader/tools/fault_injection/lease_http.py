@@ -89,10 +89,10 @@ class LeaseEndpoint(Endpoint):
     api: Api
     copy: int = 1
 
-    async def end(self, deed: FaultKind) -> None:
+    async def end(self, kind: FaultKind) -> None:
         """End a fault. After a partition, the copy's old connections are reset."""
-        await super().end(deed)
-        if deed is FaultKind.SILENT:
+        await super().end(kind)
+        if kind is FaultKind.SILENT:
             self.reset_connections()
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -115,19 +115,19 @@ class LeaseEndpoint(Endpoint):
             self.requests += 1
         elif not health and request.path not in DISCOVERY:
             self.others.add(request.path)
-        deed, late = self.deed, self.late
-        if deed is FaultKind.SILENT:
+        kind, late = self.kind, self.late
+        if kind is FaultKind.SILENT:
             await asyncio.Event().wait()  # until the connection is reset
-        if deed is FaultKind.BUSY:
+        if kind is FaultKind.BUSY:
             await _send_response(
                 connection, writer, 429, BUSY, {"Content-Type": "text/plain; charset=utf-8", "Retry-After": "1"}
             )
             return True
-        if health and deed is not FaultKind.ERROR:
-            await asyncio.sleep(late if deed is FaultKind.LATE else 0)
+        if health and kind is not FaultKind.ERROR:
+            await asyncio.sleep(late if kind is FaultKind.LATE else 0)
             await _send_response(connection, writer, 200, b"ok", {"Content-Type": "text/plain; charset=utf-8"})
             return True
-        if deed is FaultKind.ERROR:
+        if kind is FaultKind.ERROR:
             answer = TIMED_OUT
         elif is_lease_request(request) and request.watches:
             answer = self.api.handle(request)  # as a list request, to check the selectors
@@ -138,9 +138,9 @@ class LeaseEndpoint(Endpoint):
             answer = await self._handle_write(request)
         else:
             answer = self.api.handle(request)
-        if deed is FaultKind.LOST and request.writes:
+        if kind is FaultKind.LOST and request.writes:
             return False
-        if deed is FaultKind.LATE:
+        if kind is FaultKind.LATE:
             await asyncio.sleep(late)
         text = msgspec.json.encode(answer.body)
         await _send_response(connection, writer, answer.code, text, {"Content-Type": "application/json"})
@@ -169,7 +169,7 @@ class LeaseEndpoint(Endpoint):
         if spec.get("holderIdentity") and any(
             spec.get(name) != before.get(name) for name in ("holderIdentity", "renewTime")
         ):
-            self.taken.add((key, spec["holderIdentity"]))
+            self.identities.add((key, spec["holderIdentity"]))
 
     async def _watch(self, request: Request, connection: h11.Connection, writer: asyncio.StreamWriter) -> None:
         """Stream events, one per line, until the client's timeout."""
@@ -178,7 +178,7 @@ class LeaseEndpoint(Endpoint):
         until = time.monotonic() + (_parse_positive(request.query.get("timeoutSeconds")) or DEFAULT_WATCH_SECONDS)
         since = None if request.has_flag("sendInitialEvents") else _parse_positive(request.query.get("resourceVersion"))
         while time.monotonic() < until and not writer.is_closing():
-            if self.deed not in (FaultKind.SILENT, FaultKind.LATE):
+            if self.kind not in (FaultKind.SILENT, FaultKind.LATE):
                 events = list_watch_events(self.api.store, request, since)
                 lines = [msgspec.json.encode({"type": event.type, "object": event.lease}) + b"\n" for event in events]
                 writer.write(b"".join(connection.send(h11.Data(data=line)) for line in lines))

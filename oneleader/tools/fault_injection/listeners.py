@@ -38,9 +38,9 @@ class Endpoint:
     """The requested paths that this server does not serve."""
     rejected: str = ""
     """The last write that the server rejected as invalid, with the reason."""
-    taken: set[tuple[Key, str]] = field(default_factory=set)
+    identities: set[tuple[Key, str]] = field(default_factory=set)
     """The identities that this copy has written into Leases."""
-    wrong: list[FaultKind] = field(default_factory=list)
+    active_faults: list[FaultKind] = field(default_factory=list)
     late: float = 0
     """The delay of late replies, in seconds."""
     writers: set[asyncio.StreamWriter] = field(default_factory=set)
@@ -48,23 +48,23 @@ class Endpoint:
     _server: asyncio.Server | None = None
 
     @property
-    def deed(self) -> FaultKind | None:
-        return next((deed for deed in STRONGEST if deed in self.wrong), None)
+    def kind(self) -> FaultKind | None:
+        return next((kind for kind in STRONGEST if kind in self.active_faults), None)
 
-    async def begin(self, deed: FaultKind, late: float = 0) -> None:
+    async def begin(self, kind: FaultKind, late: float = 0) -> None:
         self.late = late
-        if deed is FaultKind.RESET:
+        if kind is FaultKind.RESET:
             self.reset_connections()
         else:
-            self.wrong.append(deed)
-        if deed is FaultKind.DOWN:
+            self.active_faults.append(kind)
+        if kind is FaultKind.DOWN:
             self.close()
             self.reset_connections()
 
-    async def end(self, deed: FaultKind) -> None:
-        if deed in self.wrong:
-            self.wrong.remove(deed)
-        if deed is FaultKind.DOWN and FaultKind.DOWN not in self.wrong:
+    async def end(self, kind: FaultKind) -> None:
+        if kind in self.active_faults:
+            self.active_faults.remove(kind)
+        if kind is FaultKind.DOWN and FaultKind.DOWN not in self.active_faults:
             await self.open()
 
     def reset_connections(self) -> None:

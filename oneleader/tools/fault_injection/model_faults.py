@@ -81,12 +81,12 @@ def build_timed_model(protocol: Protocol, timing: Timing, lease: int) -> TimedMo
     return TimedModel(build_model(protocol, row, row.sizes[0], options), lease)
 
 
-def simulate_fault(stage: TimedModel, wrong: ModelFault, lasts: int) -> Overlap | None:
+def simulate_fault(timed_model: TimedModel, wrong: ModelFault, lasts: int) -> Overlap | None:
     """Return the longest split brain under a fault of `lasts` ticks, or None. Raise `RunBlockedError` if a run cannot
     continue.
     """
-    kinds = [kind.name for kind in stage.model.protocol.kinds if kind.timers]
-    runs = (_measure_overlap(_warm_up(stage, frozenset(early)), wrong, lasts) for early in _subsets(kinds))
+    kinds = [kind.name for kind in timed_model.model.protocol.kinds if kind.timers]
+    runs = (_measure_overlap(_warm_up(timed_model, frozenset(early)), wrong, lasts) for early in _subsets(kinds))
     return max((run for run in runs if run is not None), key=lambda run: run.length, default=None)
 
 
@@ -99,7 +99,7 @@ def _subsets(kinds: list[str]) -> Iterator[list[str]]:
 class _Simulation:
     """A simulation in progress."""
 
-    stage: TimedModel
+    timed_model: TimedModel
     early: frozenset[str]
     """The process types whose timers fire as early as possible."""
     state: State
@@ -122,7 +122,7 @@ class _Simulation:
 
     def inject_fault(self, kind: StepKind, process: Name) -> None:
         """Inject one of the spec's faults."""
-        of = (offer for offer in iter_candidate_steps(self.stage.model, self.state) if offer.step.kind is kind)
+        of = (offer for offer in iter_candidate_steps(self.timed_model.model, self.state) if offer.step.kind is kind)
         self._take(next(offer for offer in of if offer.step.process == process).taken())
 
     def _take(self, later: Successor) -> StepKind:
@@ -134,7 +134,7 @@ class _Simulation:
 
     def _choose_step(self) -> Successor:
         tick, late = None, None
-        for offer in iter_candidate_steps(self.stage.model, self.state):
+        for offer in iter_candidate_steps(self.timed_model.model, self.state):
             step = offer.step
             if step.kind is StepKind.DELIVER and step.packet is not None and not self._is_held(step.packet):
                 self.requests_held |= self.answers_held and self._is_request(step.packet)
@@ -160,7 +160,7 @@ class _Simulation:
 
     def _is_request(self, packet: Packet) -> bool:
         """Return whether a packet is a request: from the leader to a process type that also sends to it."""
-        messages = self.stage.model.protocol.messages
+        messages = self.timed_model.model.protocol.messages
         answers = any(
             message.sender == packet.receiver.kind and message.receiver == packet.sender.kind for message in messages
         )
@@ -168,25 +168,25 @@ class _Simulation:
 
     def _is_due(self, step: Step) -> bool:
         """Return whether a timer fires now. Each takes at least one tick, because a zero duration would livelock."""
-        assert step.process is not None and self.stage.model.protocol.clocks is not None
-        clock = self.stage.model.protocol.clocks.timer(step.process.kind, step.name)
+        assert step.process is not None and self.timed_model.model.protocol.clocks is not None
+        clock = self.timed_model.model.protocol.clocks.timer(step.process.kind, step.name)
         assert clock is not None, "no timer is free here"
-        elapsed = make_reader(self.stage.model, self.state)(step.process, clock.variable)
+        elapsed = make_reader(self.timed_model.model, self.state)(step.process, clock.variable)
         return bool(elapsed >= (max(1, clock.shortest) if step.process.kind in self.early else clock.longest))
 
 
-def _warm_up(stage: TimedModel, early: frozenset[str]) -> _Simulation:
-    start = take_initial_step(stage.model).state
+def _warm_up(timed_model: TimedModel, early: frozenset[str]) -> _Simulation:
+    start = take_initial_step(timed_model.model).state
     assert start is not None
-    play = _Simulation(stage, early, start)
-    while play.now < 2 * CALM * stage.lease and (play.leader is None or play.now < CALM * stage.lease):
+    play = _Simulation(timed_model, early, start)
+    while play.now < 2 * CALM * timed_model.lease and (play.leader is None or play.now < CALM * timed_model.lease):
         play.pass_time()
-        play.leader = next((name for name, _ in iter_leaders(stage.model, play.state)), None)
+        play.leader = next((name for name, _ in iter_leaders(timed_model.model, play.state)), None)
     return play
 
 
 def _measure_overlap(play: _Simulation, wrong: ModelFault, lasts: int) -> Overlap | None:
-    model, lease = play.stage.model, play.stage.lease
+    model, lease = play.timed_model.model, play.timed_model.lease
     if play.leader is None:
         raise RunBlockedError("no leader is elected even without faults")
     if wrong is ModelFault.UNANSWERED:
@@ -196,8 +196,8 @@ def _measure_overlap(play: _Simulation, wrong: ModelFault, lasts: int) -> Overla
     elif wrong is ModelFault.PAUSED:
         play.inject_fault(StepKind.PAUSE, play.leader)
     else:
-        assert play.stage.can_forget is not None
-        play.inject_fault(StepKind.RESTART, Name(play.stage.can_forget, 0))
+        assert play.timed_model.can_forget is not None
+        play.inject_fault(StepKind.RESTART, Name(play.timed_model.can_forget, 0))
     began, two = play.now, None
     while play.now < began + LONGEST * lease:
         if play.now - began == lasts:

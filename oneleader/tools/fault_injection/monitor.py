@@ -32,9 +32,9 @@ class Program:
     command: tuple[str, ...]
     copies: int
     printed: ActivityPatterns | None
-    patience: float
+    start_timeout: float
     """The time limit in seconds for the first copy to become active."""
-    elsewhere: ExternalServer | None = None
+    external_server: ExternalServer | None = None
     """The user's own server, or None to use the mock Lease API."""
 
 
@@ -98,7 +98,7 @@ class World:
             f"{copy.name}: {line}\n" for copy in self.copies for line in copy.read_output().splitlines()[-5:]
         )
         if (relay := lost()) is not None:
-            raise UntestableProgramError(f"cannot reach {relay.place}: {relay.unreachable}")
+            raise UntestableProgramError(f"cannot reach {relay.address}: {relay.unreachable}")
         if not begun() and (ending := ends()) is not None:
             raise UntestableProgramError(
                 (
@@ -151,7 +151,7 @@ class World:
         """
         seen: dict[object, Copy] = {}
         for copy in self.copies:
-            for taken in copy.front.taken:
+            for taken in copy.front.identities:
                 if seen.setdefault(taken, copy) is not copy:
                     raise UntestableProgramError(
                         f"{seen[taken].name} and {copy.name} both use the identity {taken[1]!r} in the Lease; "
@@ -167,10 +167,10 @@ class World:
                 "must report at least ten times per lease duration"
             )
 
-    def resolve_targets(self, whom: FaultTarget) -> Sequence[Copy]:
+    def resolve_targets(self, target: FaultTarget) -> Sequence[Copy]:
         """Return the copies that a fault targets. The leader is the copy that was active last."""
         leader = max(self.copies, key=lambda copy: copy.lines[-1].by if copy.lines else 0)
-        match whom:
+        match target:
             case FaultTarget.LEADER:
                 return [leader]
             case FaultTarget.OTHER:
@@ -178,7 +178,7 @@ class World:
             case FaultTarget.ALL:
                 return self.copies
             case _:
-                assert_never(whom)
+                assert_never(target)
 
 
 @contextlib.asynccontextmanager

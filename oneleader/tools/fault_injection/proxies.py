@@ -38,23 +38,23 @@ class ServerAddress:
 class ExternalServer:
     """The user's own server."""
 
-    place: ServerAddress
+    address: ServerAddress
     lease: float | None = None
     """The lease duration that the user specified, in seconds."""
-    stage: Callable[[bytes, float], TimedModel | None] = lambda _heard, _lease: None
+    timed_model: Callable[[bytes, float], TimedModel | None] = lambda _heard, _lease: None
     """Returns the model of the elector for its initial traffic and lease duration, or None if it is unknown."""
     spec: str = ""
     """The spec that the user named."""
     relays: list[Relay] = field(default_factory=list, compare=False)
 
     def create_endpoint(self) -> Endpoint:
-        self.relays.append(Relay(place=self.place))
+        self.relays.append(Relay(address=self.address))
         return self.relays[-1]
 
     @property
-    def heard(self) -> bytes:
+    def captured(self) -> bytes:
         """The first bytes that the copies sent."""
-        return b"".join(relay.heard for relay in self.relays)
+        return b"".join(relay.captured for relay in self.relays)
 
     def build_launch_settings(self, front: Endpoint, command: tuple[str, ...], folder: Path) -> LaunchSettings:
         """Substitute the proxy's address for `{server}` and its port for `{port}` in the command."""
@@ -64,11 +64,11 @@ class ExternalServer:
         return LaunchSettings(whole, {"ONELEADER_SERVER": address})
 
     def get_lease_seconds(self) -> float | None:
-        return self.lease or detect_lease(self.heard)
+        return self.lease or detect_lease(self.captured)
 
     def warn_of_lease_mismatch(self) -> str:
         """Return a warning if the requested lease differs from the specified one, or else an empty string."""
-        asked = detect_lease(self.heard)
+        asked = detect_lease(self.captured)
         if (
             self.lease is None
             or asked is None
@@ -83,10 +83,10 @@ class ExternalServer:
 
 @dataclass(kw_only=True)
 class Relay(Endpoint):
-    place: ServerAddress
+    address: ServerAddress
     unreachable: str = ""
     """The reason why connecting to the server failed."""
-    heard: bytes = b""
+    captured: bytes = b""
     """The first bytes that this copy sent."""
     asked: asyncio.Event = field(default_factory=asyncio.Event)
     """Set by the first request after `wait_for_request` is called."""
@@ -95,14 +95,14 @@ class Relay(Endpoint):
     async def wait_for_request(self) -> None:
         """Wait for the program's next request, and hold back its reply and all later requests until `resume`."""
         self.asked.clear()
-        self.wrong.append(FaultKind.LATE)
+        self.active_faults.append(FaultKind.LATE)
         self._awaits = True
         await self.asked.wait()
 
     def resume(self) -> None:
         self._awaits = False
-        for deed in (FaultKind.LATE, *([FaultKind.MUTE] if self.asked.is_set() else [])):
-            self.wrong.remove(deed)
+        for kind in (FaultKind.LATE, *([FaultKind.MUTE] if self.asked.is_set() else [])):
+            self.active_faults.remove(kind)
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.requests += 1
@@ -110,7 +110,7 @@ class Relay(Endpoint):
         if early is None:
             return
         try:
-            from_server, to_server = await asyncio.open_connection(self.place.host, self.place.port)
+            from_server, to_server = await asyncio.open_connection(self.address.host, self.address.port)
         except OSError as problem:
             self.unreachable = str(problem)
             return
@@ -129,16 +129,16 @@ class Relay(Endpoint):
 
     def _record_forwarded(self, data: bytes) -> None:
         """Record data that was forwarded to the server."""
-        self.heard += data[: CAPTURE_BYTES - len(self.heard)]
+        self.captured += data[: CAPTURE_BYTES - len(self.captured)]
         if self._awaits and data:
             self._awaits = False
-            self.wrong.append(FaultKind.MUTE)
+            self.active_faults.append(FaultKind.MUTE)
             self.asked.set()
 
     async def _wait_out_partition(self, reader: asyncio.StreamReader) -> bytes | None:
         """Buffer data during a partition. Return None if the client gives up, in which case the server sees nothing."""
         early = b""
-        while FaultKind.SILENT in self.wrong:
+        while FaultKind.SILENT in self.active_faults:
             with contextlib.suppress(TimeoutError):
                 new = await asyncio.wait_for(reader.read(CHUNK_BYTES), POLL_INTERVAL_SECONDS)
                 if not new:
@@ -151,7 +151,7 @@ class Relay(Endpoint):
     ) -> None:
         while True:
             data = await reader.read(CHUNK_BYTES)
-            while any(deed in self.wrong for deed in held):
+            while any(kind in self.active_faults for kind in held):
                 await asyncio.sleep(POLL_INTERVAL_SECONDS)
             if not data:
                 break

@@ -29,39 +29,39 @@ WHOM = (FaultTarget.LEADER, FaultTarget.LEADER, FaultTarget.LEADER, FaultTarget.
 def generate_scenario(reasons: Mapping[FaultKind, Reason], seed: int, number: int) -> Schedule:
     """Generate a scenario from `seed` and `number`. Pauses are excluded, because they would mask other failures."""
     random = Random(f"{seed}/{number}")
-    deeds = [deed for deed in reasons if deed is not FaultKind.PAUSE]
-    strikes = []
+    deeds = [kind for kind in reasons if kind is not FaultKind.PAUSE]
+    faults = []
     for _ in range(random.randint(1, MAX_FAULTS)):
-        deed = random.choice(deeds)
-        whom = random.choice(WHOM)
+        kind = random.choice(deeds)
+        target = random.choice(WHOM)
         at = random.randint(0, LATEST_START_TENTHS) / 10
         lasts = random.choice(FAULT_LENGTHS_LEASES)
-        strikes.append(
+        faults.append(
             ScheduledFault(
-                deed, 0 if deed in AT_ONCE else lasts, FaultTarget.ALL if deed is FaultKind.DELETE else whom, at
+                kind, 0 if kind in AT_ONCE else lasts, FaultTarget.ALL if kind is FaultKind.DELETE else target, at
             ),
         )
     return build_scenario(
-        _normalize_times(strikes), reasons, asked=FaultKind.MUTE in reasons and random.random() < AFTER_REQUEST_FRACTION
+        _normalize_times(faults), reasons, asked=FaultKind.MUTE in reasons and random.random() < AFTER_REQUEST_FRACTION
     )
 
 
 def iter_smaller_scenarios(schedule: Schedule, reasons: Mapping[FaultKind, Reason]) -> Iterator[Schedule]:
     """Yield smaller scenarios: without the wait for a request, without one fault, or with a lone fault halved."""
-    strikes = schedule.strikes
+    faults = schedule.faults
     if schedule.asked:
-        yield build_scenario(strikes, reasons)
-    if len(strikes) > 1:
-        for left_out in strikes:
-            left = _normalize_times([strike for strike in strikes if strike is not left_out])
+        yield build_scenario(faults, reasons)
+    if len(faults) > 1:
+        for left_out in faults:
+            left = _normalize_times([fault for fault in faults if fault is not left_out])
             yield build_scenario(left, reasons, asked=schedule.asked)
-    elif strikes and strikes[0].lasts > min(FAULT_LENGTHS_LEASES):
-        yield build_scenario((replace(strikes[0], lasts=strikes[0].lasts / 2),), reasons, asked=schedule.asked)
+    elif faults and faults[0].duration > min(FAULT_LENGTHS_LEASES):
+        yield build_scenario((replace(faults[0], duration=faults[0].duration / 2),), reasons, asked=schedule.asked)
 
 
-def _normalize_times(strikes: list[ScheduledFault]) -> tuple[ScheduledFault, ...]:
+def _normalize_times(faults: list[ScheduledFault]) -> tuple[ScheduledFault, ...]:
     """Sort the faults and shift them so that the first starts at time 0."""
-    first = min(strike.at for strike in strikes)
+    first = min(fault.at for fault in faults)
     return tuple(
-        sorted((replace(strike, at=round(strike.at - first, 6)) for strike in strikes), key=lambda strike: strike.at)
+        sorted((replace(fault, at=round(fault.at - first, 6)) for fault in faults), key=lambda fault: fault.at)
     )

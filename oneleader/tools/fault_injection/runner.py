@@ -61,4 +61,6 @@ class ScenarioRunner:
 
 
 def _fails_alike(result: TrialResult, other: TrialResult) -> bool:
-    return bool(result.judgement.two and other.judgement.two) or (result.judgement.nobody and other.judgement.nobody)
+    return bool(result.judgement.split_brain and other.judgement.split_brain) or (
+        result.judgement.is_idle_at_end and other.judgement.is_idle_at_end
+    )

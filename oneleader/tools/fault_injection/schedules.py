@@ -94,7 +94,7 @@ def _build_scenarios(
     reasons: Mapping[FaultKind, Reason], *schedules: tuple[str, str, ScheduledFault]
 ) -> Mapping[str, Schedule]:
     whole = [Schedule("calm", "no faults")]
-    whole += [Schedule(name, about, (strike,), (reasons[strike.deed],)) for name, about, strike in schedules]
+    whole += [Schedule(name, about, (fault,), (reasons[fault.kind],)) for name, about, fault in schedules]
     return {schedule.name: schedule for schedule in whole}
 
 
@@ -137,7 +137,7 @@ WITH_LEASES = _build_scenarios(
         ScheduledFault(FaultKind.DOWN, 0.25, FaultTarget.ALL),
     ),
     ("outage", "the server is down for two lease durations", ScheduledFault(FaultKind.DOWN, 2, FaultTarget.ALL)),
-    ("deleted", "the Lease is deleted", ScheduledFault(FaultKind.DELETE, whom=FaultTarget.ALL)),
+    ("deleted", "the Lease is deleted", ScheduledFault(FaultKind.DELETE, target=FaultTarget.ALL)),
     (
         "cut-off",
         "for four lease durations, the leader's requests are dropped without a reply",

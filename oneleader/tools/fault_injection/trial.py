@@ -39,7 +39,7 @@ CALM_BEFORE, CALM_AFTER, NO_LONGER = 1.0, 2.0, 4.0
 class InjectedFault:
     """An injected fault with its period and its target copy, which is None for all copies."""
 
-    deed: FaultKind
+    kind: FaultKind
     copy: int | None
     period: Period
 
@@ -52,51 +52,51 @@ class TrialResult:
     lease: float
     """The lease duration in seconds, as the program requested it or the user specified it."""
     judgement: Judgement
-    struck: tuple[InjectedFault, ...]
+    injected: tuple[InjectedFault, ...]
     others: tuple[str, ...]
     """The paths that the program requested and the server does not serve."""
     note: str = ""
     """Further information about this run."""
-    unplayed: SkipReason | None = None
+    skip_reason: SkipReason | None = None
     """The reason why no fault was injected, if the scenario was skipped."""
 
 
 async def run_trial(program: Program, schedule: Schedule) -> TrialResult:
     """Run a scenario and return its result. Raise `UntestableProgramError` if the program cannot be tested."""
-    if schedule.is_computed and program.elsewhere is None:
+    if schedule.is_computed and program.external_server is None:
         return await _replay_counterexample(program, schedule)
-    async with start_world(program, program.elsewhere or Api()) as world:
+    async with start_world(program, program.external_server or Api()) as world:
         lease = await _warm_up(world, program)
-        note = "" if program.elsewhere is None else program.elsewhere.warn_of_lease_mismatch()
+        note = "" if program.external_server is None else program.external_server.warn_of_lease_mismatch()
         unplayed = None
-        if schedule.is_computed and program.elsewhere is not None:
-            schedule, played, unplayed = await _derive_scenario(world, program.elsewhere, schedule, lease)
+        if schedule.is_computed and program.external_server is not None:
+            schedule, played, unplayed = await _derive_scenario(world, program.external_server, schedule, lease)
             note = "; ".join(filter(None, (note, played)))
         struck = await _inject_faults(world, schedule, lease)
-        if schedule.strikes:
+        if schedule.faults:
             await world.watch(CALM_AFTER * lease)
         patience = NO_LONGER * lease + world.first
         await world.watch(patience, until=lambda: world.is_any_active(MAX_REPORT_GAP_LEASES * lease))
-        return replace(_evaluate(world, schedule, lease, patience, struck), note=note, unplayed=unplayed)
+        return replace(_evaluate(world, schedule, lease, patience, struck), note=note, skip_reason=unplayed)
 
 
 async def _derive_scenario(
-    world: World, elsewhere: ExternalServer, schedule: Schedule, lease: float
+    world: World, external_server: ExternalServer, schedule: Schedule, lease: float
 ) -> tuple[Schedule, str, SkipReason | None]:
     """Derive a split-brain scenario from the elector's spec. Return it with a note and any reason to skip it."""
-    finding = asyncio.ensure_future(asyncio.to_thread(derive_faults, elsewhere, lease))
+    finding = asyncio.ensure_future(asyncio.to_thread(derive_faults, external_server, lease))
     await world.watch(DERIVATION_SECONDS, until=finding.done)
-    strikes, note = await finding
-    if isinstance(strikes, SkipReason):
-        return schedule, f"not run: {note}", strikes
-    played = build_scenario(strikes, OF_CONNECTIONS, asked=any(strike.deed is FaultKind.MUTE for strike in strikes))
-    schedule = replace(schedule, strikes=strikes, reasons=played.reasons, asked=played.asked)
+    faults, note = await finding
+    if isinstance(faults, SkipReason):
+        return schedule, f"not run: {note}", faults
+    played = build_scenario(faults, OF_CONNECTIONS, asked=any(fault.kind is FaultKind.MUTE for fault in faults))
+    schedule = replace(schedule, faults=faults, reasons=played.reasons, asked=played.asked)
     return schedule, f"injected: {played.name}; {note}", None
 
 
 async def _warm_up(world: World, program: Program) -> float:
     """Run the program without faults until it works properly, and return its lease duration."""
-    await world.wait_until_active(program.patience)
+    await world.wait_until_active(program.start_timeout)
     lease = world.lease()
     since = time.monotonic()
     await world.watch(CALM_BEFORE * lease)
@@ -118,10 +118,10 @@ async def _replay_counterexample(program: Program, schedule: Schedule) -> TrialR
     if not turns:
         why = "the search for a counterexample timed out" if turns is None else "the spec has no counterexample"
         unplayed = SkipReason.UNDECIDED if turns is None else SkipReason.NO_RUN
-        return replace(calm, note=f"not run: {why} with a lease of {lease:g} s", unplayed=unplayed)
+        return replace(calm, note=f"not run: {why} with a lease of {lease:g} s", skip_reason=unplayed)
     api = Api(turns)
     async with start_world(program, api) as world:
-        await world.watch(program.patience, until=lambda: bool(api.writes))
+        await world.watch(program.start_timeout, until=lambda: bool(api.writes))
         begin = time.monotonic()
         await world.watch(patience, until=lambda: not api.order.left)
         left = list(api.order.left)
@@ -159,7 +159,7 @@ async def _inject_faults(world: World, schedule: Schedule, lease: float) -> list
         asking = asyncio.ensure_future(leader.front.wait_for_request())
         await world.watch(NO_LONGER * lease, until=asking.done)
         asking.cancel()
-    striking = [asyncio.ensure_future(_inject_fault(world, strike, lease)) for strike in schedule.strikes]
+    striking = [asyncio.ensure_future(_inject_fault(world, fault, lease)) for fault in schedule.faults]
     if schedule.asked and isinstance(leader.front, Relay):
         await asyncio.sleep(POLL_INTERVAL_SECONDS)  # let the faults begin
         leader.front.resume()
@@ -172,15 +172,15 @@ async def _inject_faults(world: World, schedule: Schedule, lease: float) -> list
             task.cancel()
 
 
-async def _inject_fault(world: World, strike: ScheduledFault, lease: float) -> InjectedFault:
-    await asyncio.sleep(strike.at * lease)
-    copies = world.resolve_targets(strike.whom)
+async def _inject_fault(world: World, fault: ScheduledFault, lease: float) -> InjectedFault:
+    await asyncio.sleep(fault.at * lease)
+    copies = world.resolve_targets(fault.target)
     begin = time.monotonic()
-    match strike.deed:
+    match fault.kind:
         case FaultKind.DELETE:
             world.server.delete()
         case FaultKind.TERMINATE | FaultKind.CRASH | FaultKind.PAUSE:
-            await asyncio.gather(*(_signal_copy(copy, strike, lease) for copy in copies))
+            await asyncio.gather(*(_signal_copy(copy, fault, lease) for copy in copies))
         case (
             FaultKind.LATE
             | FaultKind.MUTE
@@ -192,25 +192,25 @@ async def _inject_fault(world: World, strike: ScheduledFault, lease: float) -> I
             | FaultKind.SILENT
         ):
             for copy in copies:
-                await copy.front.begin(strike.deed, min(REPLY_DELAY_LEASES * lease, API_TIMEOUT_SECONDS))
-            await asyncio.sleep(strike.lasts * lease)
+                await copy.front.begin(fault.kind, min(REPLY_DELAY_LEASES * lease, API_TIMEOUT_SECONDS))
+            await asyncio.sleep(fault.duration * lease)
             for copy in copies:
-                await copy.front.end(strike.deed)
+                await copy.front.end(fault.kind)
         case _:
-            assert_never(strike.deed)
-    whom = None if strike.whom is FaultTarget.ALL else copies[0].number
-    return InjectedFault(strike.deed, whom, Period(begin, time.monotonic()))
+            assert_never(fault.kind)
+    target = None if fault.target is FaultTarget.ALL else copies[0].number
+    return InjectedFault(fault.kind, target, Period(begin, time.monotonic()))
 
 
-async def _signal_copy(copy: Copy, strike: ScheduledFault, lease: float) -> None:
-    lasts = strike.lasts * lease
-    if strike.deed is FaultKind.PAUSE:
+async def _signal_copy(copy: Copy, fault: ScheduledFault, lease: float) -> None:
+    lasts = fault.duration * lease
+    if fault.kind is FaultKind.PAUSE:
         copy.signal(signal.SIGSTOP)
         await asyncio.sleep(lasts)
         copy.signal(signal.SIGCONT)
         return
     was, until = copy.starts, time.monotonic() + lasts
-    if strike.deed is FaultKind.TERMINATE:
+    if fault.kind is FaultKind.TERMINATE:
         copy.signal(signal.SIGTERM, whole=False)
         while copy.starts == was and time.monotonic() < until:
             await asyncio.sleep(POLL_INTERVAL_SECONDS)

@@ -149,9 +149,9 @@ def _is_accessible(meaning: Symbol, spot: NameUse, reading: Analysis) -> bool:
 
 
 def _infer_expected_type(spot: NameUse, reading: Analysis) -> Type | None:
-    if spot.wanted is None or isinstance(spot.wanted, Type):
-        return spot.wanted
-    return infer_type(spot.wanted, spot.scope, reading.names)
+    if spot.expected_type is None or isinstance(spot.expected_type, Type):
+        return spot.expected_type
+    return infer_type(spot.expected_type, spot.scope, reading.names)
 
 
 def _type(declared: Declaration, reading: Analysis) -> Type | None:

@@ -198,7 +198,7 @@ def _in_process(item: syntax.ProcessItem, names: Names) -> Iterator[NameUse]:
             wanted = of if not isinstance(of, CompoundType) else None
             words = (FOUNDERS,) if isinstance(of, SetType) else ()
             yield NameUse(
-                member.initial.word, (SymbolKind.VALUE,), make_top_level_scope(None), wanted=wanted, words=words
+                member.initial.word, (SymbolKind.VALUE,), make_top_level_scope(None), expected_type=wanted, words=words
             )
 
 

@@ -64,7 +64,7 @@ class Workbench:
     def __init__(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="oneleader-lsp-"))
         self.running: set[int] = set()
-        self.made = 0
+        self.file_count = 0
 
     def close(self) -> None:
         for pid in tuple(self.running):
@@ -103,8 +103,8 @@ class Workbench:
         Raises:
             CommandError: The command produced no verdict.
         """
-        self.made += 1
-        folder = self.folder / str(self.made)
+        self.file_count += 1
+        folder = self.folder / str(self.file_count)
         folder.mkdir(parents=True)  # the system may have cleaned its temporary directory
         spec, trace = folder / (file.name if file is not None else "spec.elect"), folder / "counterexample.json"
         spec.write_bytes(text.encode(errors="replace"))

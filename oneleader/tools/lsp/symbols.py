@@ -101,7 +101,7 @@ class NameUse:
     sorts: tuple[SymbolKind, ...]
     scope: Scope
     owner: str | None = None
-    wanted: ExpectedType = None
+    expected_type: ExpectedType = None
     words: tuple[str, ...] = ()
     declares: Declaration | None = None
 

@@ -112,7 +112,7 @@ def _explain_clause(clause: Clause, needed: ClauseJustification | None) -> Claus
 
 def _list_mutants(mutation_results: MutationResults) -> list[Mutant]:
     mutants = []
-    for number, judged in enumerate(mutation_results.survey.judged):
+    for number, judged in enumerate(mutation_results.survey.results):
         mutant = convert_mutant(judged)
         trace = mutation_results.runs.get(number)
         if trace is not None:

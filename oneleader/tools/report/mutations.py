@@ -60,7 +60,7 @@ def run_mutation_testing(protocol: Protocol, run: RunContext) -> MutationResults
 
     options = Options(Limits(memory_bytes=MEMORY_LIMIT_BYTES, run=run.quiet()))
     try:
-        survey = SurveyRun(protocol, protocol.checks[:1], options, run.jobs, told=report_progress).test_mutants()
+        survey = SurveyRun(protocol, protocol.checks[:1], options, run.jobs, on_result=report_progress).test_mutants()
     except OriginalViolatedError:
         return None
     if survey.interrupted:
@@ -76,14 +76,14 @@ def _select_traces(protocol: Protocol, survey: Survey, options: Options) -> Iter
     mutant, and then a few traces of surviving mutants.
     """
     killed = sorted(
-        (fate.length, number, fate.by)
-        for number, mutant in enumerate(survey.judged)
-        if isinstance(fate := mutant.fate, KilledMutant) and fate.length is not None
+        (classification.length, number, classification.by)
+        for number, mutant in enumerate(survey.results)
+        if isinstance(classification := mutant.classification, KilledMutant) and classification.length is not None
     )
     shown: set[int] = set()
     elections = [number for _, number, by in killed if by in (ONE_LEADER_PER_TOKEN, LEADER_HOLDS_QUORUM)]
     for number in elections[:TRIED]:
-        trace = _find_counterexample(protocol, survey.judged[number], ONE_LEADER_PER_TOKEN, options)
+        trace = _find_counterexample(protocol, survey.results[number], ONE_LEADER_PER_TOKEN, options)
         if trace is not None and len(shown) < TWO_LEADERS:
             shown.add(number)
             yield number, trace
@@ -91,12 +91,16 @@ def _select_traces(protocol: Protocol, survey: Survey, options: Options) -> Iter
     for _, number, by in killed:
         if by not in covered and number not in shown:
             covered.add(by)
-            if (trace := _find_counterexample(protocol, survey.judged[number], by, options)) is not None:
+            if (trace := _find_counterexample(protocol, survey.results[number], by, options)) is not None:
                 yield number, trace
     survivors = (
-        (number, mutant.fate) for number, mutant in enumerate(survey.judged) if isinstance(mutant.fate, SurvivingMutant)
+        (number, mutant.classification)
+        for number, mutant in enumerate(survey.results)
+        if isinstance(mutant.classification, SurvivingMutant)
     )
-    traces = ((number, fate.trace) for number, fate in survivors if fate.trace is not None)
+    traces = (
+        (number, classification.trace) for number, classification in survivors if classification.trace is not None
+    )
     yield from islice(traces, MAX_SURVIVOR_TRACES)
 
 
@@ -113,11 +117,11 @@ ORDER = ("not noticed", "not known", "noticed", "no difference")
 
 
 def convert_mutant(result: MutantResult) -> Mutant:
-    mutation, fate = result.mutation, result.fate
-    answer, by, more = _describe_fate(fate)
+    mutation, classification = result.mutation, result.classification
+    answer, by, more = _describe_fate(classification)
     return Mutant(
         line=mutation.line,
-        says=mutation.says,
+        says=mutation.description,
         after="" if mutation.after in ("", "pass") else mutation.after,
         answer=answer,
         by=by,
@@ -134,10 +138,10 @@ class _MutantRow(NamedTuple):
 
 
 def _describe_fate(
-    fate: KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant,
+    classification: KilledMutant | SurvivingMutant | EquivalentMutant | UnclassifiedMutant,
 ) -> _MutantRow:
     """Return the result, the property that kills the mutant, and an explanation."""
-    match fate:
+    match classification:
         case KilledMutant(by, length, within, why):
             if by == COVERAGE or length is None:
                 return _MutantRow("noticed", "" if by == COVERAGE else by, why)
@@ -154,4 +158,4 @@ def _describe_fate(
         case UnclassifiedMutant(why):
             return _MutantRow("not known", "", why)
         case _:
-            assert_never(fate)
+            assert_never(classification)

@@ -91,7 +91,7 @@ PLAIN = {
     "asked": "ask",
     "procedure": "keep",
 }
-"""What things are called where nothing else is said of them."""
+"""The default names."""
 
 
 def of_names(**given: str) -> str:

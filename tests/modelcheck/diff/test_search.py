@@ -62,8 +62,8 @@ def two_of(new: str, *seen: str, old: str = COUNTING) -> InclusionProblem:
 
 def lengths(new: str, *seen: str, old: str = COUNTING) -> tuple[int | None, int | None]:
     """Of the shortest run that only the old one has, and that only the new one has, by the reference semantics."""
-    two = two_of(new, *seen, old=old)
-    runs = [reference.search(one, Limits()).run for one in (two.turned, two)]
+    problem = two_of(new, *seen, old=old)
+    runs = [reference.search(one, Limits()).run for one in (problem.reversed, problem)]
     return tuple(run and run.length for run in runs)  # type: ignore[return-value]
 
 
@@ -132,40 +132,40 @@ def unbounded(count: str) -> str:
 @needs_compiler
 def test_diff_is_incomplete_if_only_one_spec_exceeds_bounds() -> None:
     """It is never seen what the new one does at 4, while the old one comes to 3 and says so."""
-    two = two_of(unbounded("count + 4"), old=unbounded("count + 1")).turned
-    for found in (reference.search(two, Limits()), search_natively(two, Limits())):
+    problem = two_of(unbounded("count + 4"), old=unbounded("count + 1")).reversed
+    for found in (reference.search(problem, Limits()), search_natively(problem, Limits())):
         assert found.run is None
-        assert found.out_of_sight and not found.is_complete
+        assert found.is_other_cut_off and not found.is_complete
         assert found.why_not == "one spec exceeds the bounds where the other does not; raise the bounds"
 
 
 @needs_compiler
 def test_diff_detects_visible_step_that_exceeds_bounds() -> None:
     text = unbounded("count + 1").replace("if count < 3:", "if count < 3:\n    broadcast tell(count + 1)")
-    two = two_of(
+    problem = two_of(
         text.replace("count := count + 1", "count := count + 4").replace("tell(count + 1)", "tell(count + 4)"), old=text
     )
-    for found in (reference.search(two.turned, Limits()), search_natively(two.turned, Limits())):
+    for found in (reference.search(problem.reversed, Limits()), search_natively(problem.reversed, Limits())):
         assert found.run is not None and found.run.length == 1
 
 
 @pytest.mark.slow
 @needs_compiler
 def test_native_diff_matches_reference() -> None:
-    for two in (
+    for problem in (
         two_of(changed("count := count + 1", "count := if count == 1 then 3 else count + 1")),
         two_of(changed("durable count", "count"), "count"),
         two_of(COUNTING, "count", "told"),
     ):
-        expected, found = reference.search(two, Limits()), search_natively(two, Limits())
+        expected, found = reference.search(problem, Limits()), search_natively(problem, Limits())
         assert (found.run and found.run.length) == (expected.run and expected.run.length)
         assert found.status is expected.status
 
 
 @needs_compiler
 def test_diff_trace_shows_what_the_other_spec_does() -> None:
-    two = two_of(changed("count := count + 1", "count := if count == 1 then 3 else count + 1"))
-    found = search(two, Limits())
+    problem = two_of(changed("count := count + 1", "count := if count == 1 then 3 else count + 1"))
+    found = search(problem, Limits())
     assert found.run is not None
     trace = explain_divergence(found.run, "that", "this")
     assert trace is not None and trace.shows is not None
@@ -223,7 +223,8 @@ def test_difference_can_depend_on_given_constants() -> None:
     one, other = protocol(changed(" and id < 3", "", GIVEN)), protocol(GIVEN)
     row = one.checks[0].rows[0]
     runs = [
-        reference.search(two, Limits()).run for two in iter_aligned_models(one, other, row, row.sizes[0], Options())
+        reference.search(problem, Limits()).run
+        for problem in iter_aligned_models(one, other, row, row.sizes[0], Options())
     ]
     assert [run and run.length for run in runs] == [None, 1, 1]
 
@@ -232,8 +233,8 @@ def test_difference_can_depend_on_given_constants() -> None:
 def test_native_diff_uses_same_given_constants_in_both_specs() -> None:
     one, other = protocol(changed("id < 3", "id > 1", GIVEN)), protocol(GIVEN)
     row = one.checks[0].rows[0]
-    *_, two = iter_aligned_models(one, other, row, row.sizes[0], Options())
-    runs = [search(each, Limits()).run for each in (two, two.turned)]
+    *_, problem = iter_aligned_models(one, other, row, row.sizes[0], Options())
+    runs = [search(each, Limits()).run for each in (problem, problem.reversed)]
     assert [run and run.length for run in runs] == [1, None]
 
 
@@ -282,6 +283,6 @@ check quick: 1 node
 
 @needs_compiler
 def test_timer_that_sets_unread_variable_does_not_block_time() -> None:
-    two = two_of(WAITING, old=changed("    stop asked\n", "", WAITING))
-    assert two.idle is not None and [one.variable for one in two.idle[1].variables] == ["late"]
-    assert (search_natively(two, Limits()).run, reference.search(two, Limits()).run) == (None, None)
+    problem = two_of(WAITING, old=changed("    stop asked\n", "", WAITING))
+    assert problem.idle is not None and [one.variable for one in problem.idle[1].variables] == ["late"]
+    assert (search_natively(problem, Limits()).run, reference.search(problem, Limits()).run) == (None, None)

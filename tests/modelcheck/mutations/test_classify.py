@@ -48,16 +48,16 @@ def survey(*wanted: str, text: str = PROMISES, jobs: int = 1, seconds: float = 0
 def judged() -> dict[str, MutantResult]:
     found = survey(NOT_DURABLE, NOT_SENT, NOT_ASKED, NOT_EMPTIED, NOT_LEADING, jobs=2)
     assert found.is_over and not found.untried
-    return {str(one.mutation): one for one in found.judged}
+    return {str(one.mutation): one for one in found.results}
 
 
-def fate(says: str) -> Fate:
-    return judged()[says].fate
+def classification(description: str) -> Fate:
+    return judged()[description].classification
 
 
 @pytest.mark.slow
 def test_safety_property_kills_mutant() -> None:
-    found = fate(NOT_DURABLE)
+    found = classification(NOT_DURABLE)
     assert isinstance(found, KilledMutant)
     assert (found.by, found.within) == ("one_leader_per_token", "2 nodes")
     assert found.length
@@ -70,7 +70,7 @@ def test_report_lists_mutants_skipped_for_time() -> None:
 
 
 def test_unreachable_witness_kills_mutant() -> None:
-    found = fate(NOT_SENT)
+    found = classification(NOT_SENT)
     assert isinstance(found, KilledMutant)
     assert (found.by, found.length) == ("someone_leads", None)
 
@@ -79,18 +79,18 @@ def test_mutant_is_killed_by_later_check_with_more_nodes() -> None:
     """With the first answer, both of two nodes have promised."""
     found = judged()[NOT_ASKED]
     assert found.checks == ("quick", "more")
-    assert isinstance(found.fate, KilledMutant)
-    assert (found.fate.by, found.fate.within) == ("one_leader_per_token", "4 nodes")
+    assert isinstance(found.classification, KilledMutant)
+    assert (found.classification.by, found.classification.within) == ("one_leader_per_token", "4 nodes")
 
 
 def test_equivalent_mutant_lists_checked_sizes() -> None:
-    found = fate(NOT_EMPTIED)
+    found = classification(NOT_EMPTIED)
     assert isinstance(found, EquivalentMutant)
     assert found.within == ("2 nodes", "4 nodes")
 
 
 def test_surviving_mutant_has_distinguishing_trace() -> None:
-    found = fate(NOT_LEADING)
+    found = classification(NOT_LEADING)
     assert isinstance(found, SurvivingMutant)
     assert (found.lost, found.length) == (False, 1)
     assert found.trace is not None and found.trace.shows is not None
@@ -105,7 +105,7 @@ def test_mutation_testing_rejects_violated_original() -> None:
 
 def test_timeout_leaves_mutants_untested() -> None:
     found = survey(seconds=1e-9)
-    assert found.judged == ()
+    assert found.results == ()
     assert len(found.untried) > 10
     assert not found.is_over
 

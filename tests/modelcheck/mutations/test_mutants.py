@@ -58,7 +58,7 @@ def mistakes(text: str = SMALL) -> dict[str, Mutation]:
 
 @pytest.mark.slow_beyond(2)
 @pytest.mark.parametrize(
-    ("says", "after"),
+    ("description", "after"),
     [
         ("line 4: remove `durable` from `term`", "term: nat = 0"),
         ("line 13: remove `reset patience`", "pass"),
@@ -86,9 +86,9 @@ def mistakes(text: str = SMALL) -> dict[str, Mutation]:
         ("line 26: remove `on yes(t) from other if t == term`", ""),
     ],
 )
-def test_mutant_description_matches_replacement_text(says: str, after: str | None) -> None:
+def test_mutant_description_matches_replacement_text(description: str, after: str | None) -> None:
     """None: there is none, for it would be another one in other words."""
-    found = mistakes().get(says)
+    found = mistakes().get(description)
     assert (None if found is None else found.after) == after
 
 
@@ -108,7 +108,7 @@ def test_ill_formed_mutants_are_skipped() -> None:
         "leader if",
         "on yes(t) from other if t == term: votes := votes + {other}\n\non yes(t) from other: pass\n\nleader if",
     )
-    assert not any("remove `if t == term`" in says for says in mistakes(text))
+    assert not any("remove `if t == term`" in description for description in mistakes(text))
 
 
 def test_mutants_are_ordered_by_operator() -> None:
@@ -145,9 +145,9 @@ def test_durations_are_mutated_only_in_timed_specs() -> None:
 def test_mutants_include_bugs_of_broken_specs() -> None:
     """What was broken in earnest comes of a small mistake in Raft."""
     text = (ROOT / "spec" / "protocols" / "raft.elect").read_text(encoding="utf-8")
-    says = set(mistakes(text))
-    assert "line 13: remove `durable` from `voted_for`" in says  # vote_forgotten
-    assert "line 12: remove `durable` from `term`" in says  # term_forgotten
-    assert "line 65: remove `and t == term`" in says  # stale_vote_counted
-    assert "line 67: accept one member too few in `quorum(votes)`" in says  # half_is_enough
-    assert "line 39: remove `voted_for := self`" in says  # candidate_votes_again
+    description = set(mistakes(text))
+    assert "line 13: remove `durable` from `voted_for`" in description  # vote_forgotten
+    assert "line 12: remove `durable` from `term`" in description  # term_forgotten
+    assert "line 65: remove `and t == term`" in description  # stale_vote_counted
+    assert "line 67: accept one member too few in `quorum(votes)`" in description  # half_is_enough
+    assert "line 39: remove `voted_for := self`" in description  # candidate_votes_again

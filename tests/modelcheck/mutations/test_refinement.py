@@ -16,16 +16,16 @@ SAME = LEADERLESS.replace("protocol core", "protocol full") + "refines core\nche
 
 def surveyed(core: str):
     full = protocol(SAME)
-    mistakes = tuple(one for one in generate_mutants(full) if one.says == "remove `if mode == idle`")
+    mistakes = tuple(one for one in generate_mutants(full) if one.description == "remove `if mode == idle`")
     return SurveyRun(full, full.checks, Options(), core=protocol(core)).test_mutants(mistakes)
 
 
 def test_refinement_check_kills_mutant() -> None:
-    (judged,) = surveyed(LEADERLESS).judged
-    assert isinstance(judged.fate, KilledMutant) and judged.fate.by == REFINES
+    (judged,) = surveyed(LEADERLESS).results
+    assert isinstance(judged.classification, KilledMutant) and judged.classification.by == REFINES
 
 
 def test_refinement_is_skipped_if_original_fails_it() -> None:
     found = surveyed(LEADERLESS.replace("count + 1", "count + 2"))
-    assert found.asked[0].left_out == (REFINES,)
-    assert getattr(found.judged[0].fate, "by", None) != REFINES
+    assert found.candidate_checks[0].left_out == (REFINES,)
+    assert getattr(found.results[0].classification, "by", None) != REFINES

@@ -22,7 +22,7 @@ CASES: dict[str, Model] = {
     "ordered link of three": models.model(models.ORDERED_LINK, (3,), {"next_one": 2}, channel=1),
 }
 CASES["negative numbers"] = models.model(models.NEGATIVE, (2,), {"term": 1})
-CASES["sets under way, in several words"] = models.model(models.FOUNDERS, (1, 5))
+CASES["sets in flight, in several words"] = models.model(models.FOUNDERS, (1, 5))
 CASES["voting over bags, with crashes"] = models.with_network(
     CASES["voting"],
     Network(True, False, True),

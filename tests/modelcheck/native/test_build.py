@@ -358,8 +358,8 @@ def test_a_damaged_library_is_built_again(damage: str, tmp_path: Path) -> None:
     after = run(cache, "--json")
     assert (after.returncode, after.stderr) == (before.returncode, "")
     assert json.loads(after.stdout)["explorations"][0]["engine"] == "native"
-    (mended,) = cache.glob("*.so")
-    assert len(mended.read_bytes()) == len(whole)
+    (repaired,) = cache.glob("*.so")
+    assert len(repaired.read_bytes()) == len(whole)
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ from tests.modelcheck.native.emit_support import CASES
 LIMIT = 600
 
 
-@pytest.mark.slow_except("conditions", "ring", "sets under way, in several words")
+@pytest.mark.slow_except("conditions", "ring", "sets in flight, in several words")
 @pytest.mark.parametrize("name", CASES)
 def test_native_states_and_steps_match_reference(name: str) -> None:
     model = CASES[name]

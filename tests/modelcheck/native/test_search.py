@@ -112,7 +112,7 @@ def test_build_raises_without_compiler(tmp_path: Path, monkeypatch: pytest.Monke
 def test_compile_error_leaves_cache_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ONELEADER_CACHE", str(tmp_path))
     with pytest.raises(build.CompilationError):
-        build.build("this is no C")
+        build.build("this is not C")
     assert not list(tmp_path.iterdir())
 
 

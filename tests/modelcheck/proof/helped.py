@@ -22,7 +22,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.modelcheck.proof.questions import Key, Questions, questions
-from tests.spec.broken_support import mended, promised, text_of, untimed_names
+from tests.spec.broken_support import fixed_text, promised, text_of, untimed_names
 
 INVARIANTS = Path(__file__).with_name("mended")
 TABLE = Path(__file__).with_name("refutations.json")
@@ -47,7 +47,7 @@ Step = tuple[str, Key]
 
 
 def mended_text(name: str) -> str:
-    text = mended(name)
+    text = fixed_text(name)
     return text.replace(*COVERED[name]) if name in COVERED else text
 
 

@@ -65,9 +65,9 @@ def test_violation_shows_step_missing_from_abstract_spec(before: str, after: str
     found = asked(changed(FULL, before, after))
     assert found.answer is Answer.VIOLATED
     assert said in words(found)
-    stray = found.sizes[-1].stray
-    assert stray is not None
-    assert stray.step is None or (stray.run is not None and is_behaviour(stray.run))
+    unmatched = found.sizes[-1].unmatched
+    assert unmatched is not None
+    assert unmatched.step is None or (unmatched.run is not None and is_behaviour(unmatched.run))
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_violation_shows_step_missing_from_abstract_spec(before: str, after: str
 )
 def test_abstract_spec_must_allow_each_fault(full: str, core: str, holds: bool) -> None:
     specs = (protocol(changed(text, "faults: restart", f"faults: {own}")) for text, own in ((FULL, full), (CORE, core)))
-    assert (check_refinement_at_size(build_refinement_mapping(*specs), 2, 600).stray is None) == holds
+    assert (check_refinement_at_size(build_refinement_mapping(*specs), 2, 600).unmatched is None) == holds
 
 
 def test_bounded_fault_cannot_match_ordinary_step() -> None:
@@ -161,7 +161,7 @@ def test_mutated_production_spec_fails_refinement(before: str, after: str) -> No
     assert (
         check_refinement_at_size(
             build_refinement_mapping(protocol(changed(DEPLOYED, before, after)), protocol(MEMBERS)), 3, 600
-        ).stray
+        ).unmatched
         is not None
     )
 

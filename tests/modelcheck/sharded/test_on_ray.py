@@ -28,7 +28,7 @@ from tests.modelcheck.sharded.searches import by_team, in_one_table, parted_expl
 # Ray leaves files open, and warns of its own future.
 pytestmark = [pytest.mark.slow, pytest.mark.external("ray"), needs_compiler, pytest.mark.filterwarnings("ignore")]
 
-ANEW = "was restarted"
+RESTART_REMARK = "was restarted"
 
 
 def before_call(team: Any, method: str, number: int, act: Callable[[], None]) -> None:
@@ -90,7 +90,7 @@ class TestSearch:
         found, remarks = by_team(holding, Limits(), team)
         assert found == in_one_table(holding, Limits())
         assert "3 workers were lost and replaced" in remarks
-        assert ANEW not in remarks
+        assert RESTART_REMARK not in remarks
         assert capsys.readouterr().out == ""
 
     def test_search_survives_killed_ray_node(self, cluster: Any, team: Any) -> None:
@@ -103,7 +103,7 @@ class TestSearch:
         assert found[0].states == 194_179
         assert "3 Ray workers on 2 machines" in remarks
         assert "lost and replaced" in remarks
-        assert ANEW not in remarks
+        assert RESTART_REMARK not in remarks
         assert len(list_machines()) == 2
 
 

@@ -17,7 +17,7 @@ from tests.modelcheck.sharded.searches import Mortal, by_team, in_one_table
 pytestmark = needs_compiler
 
 LIMITS = Limits(max_depth=8)
-ANEW = "was restarted"
+RESTART_REMARK = "was restarted"
 
 
 def at(*fates: tuple[str, int, Sequence[int]]) -> Callable[[int, str], Sequence[int]]:
@@ -54,7 +54,7 @@ def test_lost_worker_repeats_at_most_one_level(holding: Explorer, moment: tuple[
     team = Mortal("abc", at((*moment, [1])))
     remarks = searched(holding, team)
     assert "1 worker was lost and replaced" in remarks
-    assert ANEW not in remarks
+    assert RESTART_REMARK not in remarks
     assert team.calls.count("finish") <= 3 * (9 + 1)
 
 
@@ -65,24 +65,24 @@ def test_lost_worker_with_spilled_states_is_replaced(holding: Explorer, moment: 
 
 
 def test_worker_lost_at_startup_needs_no_restart(holding: Explorer) -> None:
-    assert ANEW not in searched(holding, Mortal("ab", at(("open", 1, [0]))))
+    assert RESTART_REMARK not in searched(holding, Mortal("ab", at(("open", 1, [0]))))
 
 
 def test_lost_machine_needs_no_restart(holding: Explorer) -> None:
     remarks = searched(holding, Mortal("abab", at(("step", 50, [0, 2]))))
     assert "2 workers were lost" in remarks
-    assert ANEW not in remarks
+    assert RESTART_REMARK not in remarks
 
 
 def test_replicas_are_rebuilt_after_each_loss(holding: Explorer) -> None:
     remarks = searched(holding, Mortal("ab", at(("finish", 9, [0]), ("finish", 3, [1]), ("finish", 3, [0]))))
     assert "3 workers were lost" in remarks
-    assert ANEW not in remarks
+    assert RESTART_REMARK not in remarks
 
 
 @pytest.mark.parametrize("method", ["restore", "keep"])
 def test_lost_replacement_worker_needs_no_restart(holding: Explorer, method: str) -> None:
-    assert ANEW not in searched(holding, Mortal("abc", at(("finish", 20, [1]), (method, 2, [1]))))
+    assert RESTART_REMARK not in searched(holding, Mortal("abc", at(("finish", 20, [1]), (method, 2, [1]))))
 
 
 @pytest.mark.parametrize("moment", [("finish", 12), ("before", 3)])
@@ -91,7 +91,7 @@ def test_losing_shard_and_replica_restarts_unless_checkpointed(
     holding: Explorer, tmp_path: Path, moment: tuple[str, int], is_kept: bool
 ) -> None:
     remarks = searched(holding, Mortal("abc", at((*moment, [0, 1]))), tmp_path if is_kept else None)
-    assert (ANEW in remarks) == (not is_kept)
+    assert (RESTART_REMARK in remarks) == (not is_kept)
 
 
 def test_search_gives_up_after_losses_without_progress(holding: Explorer) -> None:
@@ -107,10 +107,10 @@ def test_worker_loss_at_any_point_needs_no_restart(holding: Explorer) -> None:
     searched(holding, whole)
     for moment in range(0, len(whole.calls), 2):
         team = Mortal("abc", lambda call, _, moment=moment: [moment % 3] if call == moment else [])
-        assert ANEW not in searched(holding, team)
+        assert RESTART_REMARK not in searched(holding, team)
 
 
 def test_single_worker_runs_alone_and_restarts_if_lost(holding: Explorer) -> None:
     team = Mortal("a", at(("alone", 4, [0])))
-    assert ANEW in searched(holding, team)
+    assert RESTART_REMARK in searched(holding, team)
     assert not {"step", "finish"} & set(team.calls)

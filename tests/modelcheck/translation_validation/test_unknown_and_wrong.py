@@ -114,7 +114,7 @@ WRONG = {
     ),
     "a generator": (CASE, "        case _:\n            yield 1\n            raise TypeError(f"),
     "no error for what is unknown": (CASE, "        case _:\n            print(f"),
-    "a step begins anew": (DONE, "    _ = on_start(now)\n    now = Now(me, everyone, state)\n    return now.done()\n"),
+    "a step starts again": (DONE, "    _ = on_start(now)\n    now = Now(me, everyone, state)\n    return now.done()\n"),
     "a step ends too soon": (DONE, "    ended = now.done()\n    _ = on_start(now)\n    return ended\n"),
     "effects are forgotten": (DONE, "    _ = on_start(now)\n    now.effects = frozenset()\n    return now.done()\n"),
     "effects of something else": (DONE, "    _ = on_start(now)\n    return Step(state, tuple(self.effects))\n"),

@@ -10,7 +10,7 @@ from oneleader.modelcheck.search.checks import Options, build_models, run_check
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.modelcheck.upgrades.as_text import report
-from oneleader.modelcheck.upgrades.check import Upgrade, ask, get_violated_property
+from oneleader.modelcheck.upgrades.check import Upgrade, check_upgrade, get_violated_property
 from oneleader.modelcheck.upgrades.mixed_cluster import SOMEBODY_CAN_LEAD, World, build_mixed_cluster
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.protocol import Protocol
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.usefixtures("quickly_compiled"), needs_compiler]
 
 def asked(old: str, new: str, *begin: str, within: str = "3 nodes, term <= 1", back: bool = False) -> Upgrade:
     one, other = protocol(old), protocol(new)
-    return ask(
+    return check_upgrade(
         one, other, World(within=within, begun=parse_initializers(begin, one, other)), Options(), back=back, freely=back
     )
 
@@ -35,8 +35,8 @@ def told(found: Upgrade) -> str:
 def test_renaming_durable_vote_makes_upgrade_unsafe() -> None:
     found = asked(VOTES, CHOICES)
     assert found.answer is Answer.VIOLATED
-    assert get_violated_property(found.out) == "one_leader_per_token"
-    assert found.out.trace is not None and is_behaviour(found.out.trace)
+    assert get_violated_property(found.rolling) == "one_leader_per_token"
+    assert found.rolling.trace is not None and is_behaviour(found.rolling.trace)
     assert found.stopped is not None and found.stopped.answer is Answer.VIOLATED
     assert "unsafe for a rolling upgrade" in told(found)
     assert "--begin 'choice = ...'" in told(found)
@@ -65,7 +65,7 @@ def test_report_warns_if_old_nodes_cannot_confirm_leader() -> None:
 @pytest.mark.slow
 def test_changed_message_meaning_requires_full_restart() -> None:
     found = asked(VOTES, ASKS_FIRST)
-    assert get_violated_property(found.out) == "one_leader_per_token"
+    assert get_violated_property(found.rolling) == "one_leader_per_token"
     assert found.stopped is not None and found.stopped.answer is Answer.HOLDS
     assert "2. stop all nodes" in told(found)
 
@@ -73,7 +73,7 @@ def test_changed_message_meaning_requires_full_restart() -> None:
 @pytest.mark.slow
 def test_incompatible_messages_prevent_election() -> None:
     found = asked(VOTES, PLEAS)
-    assert get_violated_property(found.out) == SOMEBODY_CAN_LEAD
+    assert get_violated_property(found.rolling) == SOMEBODY_CAN_LEAD
     assert "no leader can be elected" in told(found)
 
 
@@ -81,7 +81,7 @@ def test_incompatible_messages_prevent_election() -> None:
 def test_spec_violated_without_upgrade_is_named() -> None:
     forgetful = VOTES.replace("durable voted_for", "voted_for")
     found = asked(VOTES, forgetful)
-    assert found.alone is found.new and found.stopped is None
+    assert found.violated_alone is found.new and found.stopped is None
     assert "new is violated even without an upgrade" in told(found)
 
 
@@ -92,10 +92,10 @@ def states(of: Protocol) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("way", [UpgradeMode.ONCE, UpgradeMode.FREELY])
-def test_upgrade_to_same_spec_keeps_state_count(way: UpgradeMode) -> None:
+@pytest.mark.parametrize("mode", [UpgradeMode.ONCE, UpgradeMode.FREELY])
+def test_upgrade_to_same_spec_keeps_state_count(mode: UpgradeMode) -> None:
     spec = protocol(VOTES)
-    assert states(build_mixed_cluster(spec, spec, World(), way).protocol) == states(spec)
+    assert states(build_mixed_cluster(spec, spec, World(), mode).protocol) == states(spec)
 
 
 @pytest.mark.slow
@@ -132,7 +132,7 @@ check c: 1 client, 1 service
 def test_upgrade_with_unchanged_process_type_finds_violation() -> None:
     new = TWO_KINDS.replace("fresh: bool = false\n    leads", "fresh: bool = true\n    leads")
     new = new.replace("and not fresh:", "and fresh:\n    broadcast ask()")
-    found = ask(protocol(TWO_KINDS), protocol(new), World(), Options(), back=False, freely=False)
+    found = check_upgrade(protocol(TWO_KINDS), protocol(new), World(), Options(), back=False, freely=False)
     assert found.answer is Answer.VIOLATED
 
 
@@ -151,8 +151,8 @@ check c: 2 nodes, 1 founders
 
 def test_full_restart_that_prevents_election_is_violation() -> None:
     new = USED.replace("not leads:\n    used := true", "not leads and not used:\n    used := false")
-    found = ask(protocol(USED), protocol(new), World(), Options(), back=False, freely=False, stop=True)
-    assert get_violated_property(found.out) == "somebody_can_lead"
+    found = check_upgrade(protocol(USED), protocol(new), World(), Options(), back=False, freely=False, stop=True)
+    assert get_violated_property(found.rolling) == "somebody_can_lead"
 
 
 @pytest.mark.slow

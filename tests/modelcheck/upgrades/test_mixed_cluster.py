@@ -18,8 +18,8 @@ from tests.modelcheck.upgrades.specs import ASKS_FIRST, CHOICES, FOUNDED, PLEAS,
 from tests.successor import SPEC, successor
 
 
-def text(old: str, new: str, way: UpgradeMode = UpgradeMode.ONCE) -> str:
-    return build_mixed_cluster(protocol(old), protocol(new), World(), way).protocol.source.text
+def text(old: str, new: str, mode: UpgradeMode = UpgradeMode.ONCE) -> str:
+    return build_mixed_cluster(protocol(old), protocol(new), World(), mode).protocol.source.text
 
 
 def test_identical_handlers_are_merged() -> None:

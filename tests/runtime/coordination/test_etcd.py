@@ -59,7 +59,7 @@ def slow_etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 @pytest.fixture
 def own_etcd(tmp_path: Path) -> Iterator[Server]:
-    """One that a test can change for good."""
+    """A server that a test may change permanently."""
     yield from started(EtcdServer, tmp_path)
 
 

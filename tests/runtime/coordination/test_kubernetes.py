@@ -322,7 +322,7 @@ async def test_in_cluster_uses_service_account(pod: KubernetesStandin, monkeypat
 async def test_kubernetes_url_uses_pod_credentials_and_tls(
     pod: KubernetesStandin, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nothing is said of TLS there, and the token is not sent without it."""
+    """The configuration does not mention TLS, and the token is never sent without it."""
     monkeypatch.setattr(addresses, "_is_here", lambda host: False)  # as the address of a cluster's API server
     one = addresses.service_at(f"kubernetes://localhost:{pod.port}/shop/orders", "client1.test", 5.0, None)
     async with closing(one):

@@ -29,7 +29,7 @@ BACKENDS: dict[str, tuple[Callable[[], Standin], Callable[[str], LockService]]] 
 
 
 class Believed:
-    """What the clients may believe from what they were told. No time to live ends meanwhile."""
+    """The locks that clients may believe they hold, given their replies. No TTL expires meanwhile."""
 
     def __init__(self) -> None:
         self.holder: int | None = None

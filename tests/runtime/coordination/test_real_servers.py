@@ -17,7 +17,7 @@ pytestmark = [
     pytest.mark.external("consul", "kubernetes"),
     pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"),
 ]
-"""Who stops waiting for a server that stands still leaves the end of a connection with TLS to the garbage collector."""
+"""A client that gives up on a paused server leaves its TLS connection to the garbage collector."""
 
 
 @pytest.fixture(scope="session")

@@ -35,7 +35,7 @@ running = contextlib.contextmanager(started)
 
 @pytest.fixture
 def own_redis(tmp_path: Path) -> Iterator[Server]:
-    """One that a test can change for good."""
+    """A server that a test may change permanently."""
     yield from started(RedisServer, tmp_path)
 
 

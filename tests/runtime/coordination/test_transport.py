@@ -1,4 +1,4 @@
-"""An emitted lease client on a lock service that is no process of its protocol."""
+"""A generated lease client on a lock service that is not a process of its protocol."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def test_leadership_ends_at_deadline_without_running_a_step(tmp_path: Path) -> N
         lock = Lock()
         async with client(tmp_path, lock) as node:
             await leading(node)
-            time.sleep(0.3)  # the loop stands still
+            time.sleep(0.3)  # Block the event loop.
             assert node.replica.state.holding
             assert node.token() is None
 
@@ -153,7 +153,7 @@ def test_grant_shorter_than_requested_is_released(tmp_path: Path, caplog: pytest
 
 
 def test_shortened_renewal_is_released_only_after_stepping_down(tmp_path: Path) -> None:
-    """Not before: another would be granted it, and the client believes to hold it until it is told."""
+    """An earlier release would let another client acquire the lock while this one believes it holds it."""
 
     async def main() -> None:
         lock = Lock()

@@ -80,7 +80,7 @@ async def test_release_notifies_only_next_waiter(zookeeper_server: Server) -> No
 
 
 async def test_idle_waiter_is_skipped(zookeeper_server: Server) -> None:
-    """Its pings alone would keep it in front for ever."""
+    """Its pings alone would keep it at the head of the queue forever."""
     holder, idle, last = (lock(zookeeper_server, "idle") for _ in range(3))
     async with closing(holder, idle, last):
         first = await granted(holder, 30)
@@ -122,7 +122,7 @@ async def test_deleted_znode_ends_grant(zookeeper_server: Server) -> None:
         path = f"/own/deleted-{os.getpid()}"
         for name in kazoo.get_children(path):
             kazoo.delete(f"{path}/{name}")
-        kazoo.delete(path)  # so that the numbers in the names begin anew
+        kazoo.delete(path)  # so that the numbers in the names start again
         kazoo.stop()
         kazoo.close()
 

@@ -30,7 +30,7 @@ def test_framing_is_independent_of_chunk_boundaries(bodies: list[bytes], places:
         out += taken(frames)
     assert out == bodies
     assert frames.held == 0
-    assert frames.spoiled is None
+    assert frames.invalid_length is None
 
 
 @given(st.lists(st.binary(max_size=60), max_size=10))
@@ -40,7 +40,7 @@ def test_garbage_does_not_raise_or_grow_buffer(chunks: list[bytes]) -> None:
         frames.add(chunk)
         assert all(0 < len(body) <= LIMIT for body in taken(frames))
         assert frames.held < LIMIT + 4
-        assert frames.spoiled is None or frames.held == 0
+        assert frames.invalid_length is None or frames.held == 0
 
 
 @given(BODIES, st.one_of(st.just(0), st.integers(LIMIT + 1, 2**32 - 1)), st.binary(max_size=100))
@@ -50,7 +50,7 @@ def test_invalid_length_keeps_earlier_frames_and_drops_later_ones(
     frames = Frames(LIMIT)
     frames.add(b"".join(map(frame, bodies)) + length.to_bytes(4, "big") + rest)
     assert taken(frames) == bodies
-    assert frames.spoiled == length
+    assert frames.invalid_length == length
     frames.add(frame(b"more"))
     assert taken(frames) == []
     assert frames.held == 0

@@ -62,11 +62,11 @@ def test_next_step_lists_properties_it_would_violate() -> None:
 def test_replay_on_changed_spec_keeps_valid_prefix() -> None:
     found = run_task(Task(kind="check", settings=settings("vote_forgotten")), lambda _: None)
     before = settings("vote_forgotten")
-    mended = build_setup(
+    repaired = build_setup(
         type(before)(name=before.name, text=before.text.replace("\n    voted_for:", "\n    durable voted_for:"))
     )
-    assert mended.protocol != build_setup(before).protocol
-    again = Replayer(mended.model).replay(found.keys)
+    assert repaired.protocol != build_setup(before).protocol
+    again = Replayer(repaired.model).replay(found.keys)
     assert again.stuck is not None and again.stuck[0] == found.keys[len(again.keys)]
     assert again.keys == found.keys[: len(again.keys)] != found.keys
 

@@ -18,7 +18,7 @@ REDIS = b"*6\r\n$3\r\nSET\r\n$3\r\njob\r\n$2\r\nme\r\n$2\r\nNX\r\n$2\r\nPX\r\n$4
 
 
 @pytest.mark.parametrize(
-    ("heard", "elector", "lease"),
+    ("captured", "elector", "lease"),
     [
         (ETCD + GRANTED, "etcd_election", 4),
         (ETCD + b"\0\0\x08\0\x01\0\0\0\x01\0\0\0\0\x03\x08\xac\x02", "etcd_election", 300),
@@ -34,9 +34,9 @@ REDIS = b"*6\r\n$3\r\nSET\r\n$3\r\njob\r\n$2\r\nme\r\n$2\r\nNX\r\n$2\r\nPX\r\n$4
         (b"HELO", None, None),
     ],
 )
-def test_elector_and_lease_are_detected_from_traffic(heard: bytes, elector: str | None, lease: float | None) -> None:
-    assert detect_elector(heard) == elector
-    assert detect_lease(heard) == lease
+def test_elector_and_lease_are_detected_from_traffic(captured: bytes, elector: str | None, lease: float | None) -> None:
+    assert detect_elector(captured) == elector
+    assert detect_lease(captured) == lease
 
 
 def test_each_elector_has_builtin_spec() -> None:

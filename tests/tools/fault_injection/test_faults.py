@@ -18,7 +18,7 @@ from oneleader.tools.fault_injection.schedules import CONNECTIONS, LEASES, OF_CO
 
 def test_scenario_can_wait_for_leader_request() -> None:
     schedule = read("asked,late-answers@0-0.5,late-requests@0-2", OF_CONNECTIONS)
-    assert schedule.asked and schedule.strikes == (
+    assert schedule.asked and schedule.faults == (
         ScheduledFault(FaultKind.LATE, 0.5),
         ScheduledFault(FaultKind.MUTE, 2),
     )
@@ -27,7 +27,7 @@ def test_scenario_can_wait_for_leader_request() -> None:
 
 def test_scenario_text_is_parsed() -> None:
     schedule = read("busy@0-2,crashed@2.5:other", OF_LEASES)
-    assert schedule.strikes == (
+    assert schedule.faults == (
         ScheduledFault(FaultKind.BUSY, 2),
         ScheduledFault(FaultKind.CRASH, 0, FaultTarget.OTHER, 2.5),
     )
@@ -36,7 +36,7 @@ def test_scenario_text_is_parsed() -> None:
 
 
 def size(schedule: Schedule) -> float:
-    return schedule.asked + sum(1 + one.lasts for one in schedule.strikes)
+    return schedule.asked + sum(1 + one.duration for one in schedule.faults)
 
 
 @pytest.mark.parametrize("reasons", [OF_LEASES, OF_CONNECTIONS])
@@ -45,7 +45,7 @@ def test_random_scenario_round_trips_through_its_name(reasons) -> None:
         schedule = generate_scenario(reasons, 7, number)
         assert read(schedule.name, reasons) == schedule == generate_scenario(reasons, 7, number)
         assert not schedule.pauses
-        assert schedule.strikes[0].at == 0
+        assert schedule.faults[0].at == 0
         for less in iter_smaller_scenarios(schedule, reasons):
             assert size(less) < size(schedule)
     assert generate_scenario(reasons, 7, 1) != generate_scenario(reasons, 8, 1)
@@ -72,6 +72,6 @@ def test_invalid_scenario_is_rejected(text: str, said: str) -> None:
 
 def test_each_scenario_cites_sources_for_its_faults() -> None:
     for schedule in (*LEASES.values(), *CONNECTIONS.values()):
-        assert bool(schedule.reasons) == bool(schedule.strikes or schedule.is_computed)
+        assert bool(schedule.reasons) == bool(schedule.faults or schedule.is_computed)
     with pytest.raises(InvalidScenarioError, match="unknown fault 'deleted'"):
         read("deleted@0", OF_CONNECTIONS)

@@ -37,7 +37,7 @@ def test_endpoint_serves_requests_and_records_holders() -> None:
         assert (await client.get(f"{LEASES}/mine")).json()["spec"] == LEASE["spec"]
         assert (await client.get("/api/v1/pods")).status_code == 404
         assert (front.requests, front.others) == (2, {"/api/v1/pods"})
-        assert [holder for _, holder in front.taken] == ["a"]
+        assert [holder for _, holder in front.identities] == ["a"]
         assert front.api.get_lease_seconds() == 15
 
     asking(what)
@@ -53,14 +53,14 @@ def test_lost_response_fault_still_applies_write() -> None:
     asking(what)
 
 
-@pytest.mark.parametrize(("deed", "code"), [(FaultKind.BUSY, 429), (FaultKind.ERROR, 500)])
-def test_rejected_write_is_not_applied(deed: FaultKind, code: int) -> None:
+@pytest.mark.parametrize(("kind", "code"), [(FaultKind.BUSY, 429), (FaultKind.ERROR, 500)])
+def test_rejected_write_is_not_applied(kind: FaultKind, code: int) -> None:
     async def what(front: LeaseEndpoint, client: httpx.AsyncClient) -> None:
-        await front.begin(deed)
+        await front.begin(kind)
         answer = await client.post(LEASES, json=LEASE)
         assert answer.status_code == code
-        assert ("Retry-After" in answer.headers) == (deed is FaultKind.BUSY)
-        await front.end(deed)
+        assert ("Retry-After" in answer.headers) == (kind is FaultKind.BUSY)
+        await front.end(kind)
         assert (await client.get(f"{LEASES}/mine")).status_code == 404
 
     asking(what)

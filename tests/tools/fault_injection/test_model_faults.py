@@ -16,22 +16,22 @@ from oneleader.tools.fault_injection.schedule_synthesis import derive_faults, de
 
 
 def stage_of(name: str, lease: int = 4000) -> TimedModel:
-    stage = make_model_factory(Path(name))(b"", lease / 1000)
-    assert stage is not None
-    return stage
+    timed_model = make_model_factory(Path(name))(b"", lease / 1000)
+    assert timed_model is not None
+    return timed_model
 
 
 def speaking(words: bytes) -> ExternalServer:
     place = ServerAddress("127.0.0.1", 1)
-    return ExternalServer(place, stage=make_model_factory(None), relays=[Relay(place=place, heard=words)])
+    return ExternalServer(place, timed_model=make_model_factory(None), relays=[Relay(address=place, captured=words)])
 
 
 def test_late_reply_extends_overlap_if_lease_counts_from_reply() -> None:
     """The overlap grows by the delay. Both are measured in twentieths of a lease."""
-    stage = stage_of("etcd_election")
-    at_once, late = (simulate_fault(stage, ModelFault.UNANSWERED, lasts) for lasts in (0, 10))
+    timed_model = stage_of("etcd_election")
+    at_once, late = (simulate_fault(timed_model, ModelFault.UNANSWERED, lasts) for lasts in (0, 10))
     assert at_once is not None and late is not None
-    assert late.begin == at_once.begin == stage.lease
+    assert late.begin == at_once.begin == timed_model.lease
     assert late.length == at_once.length + 10
 
 
@@ -59,8 +59,8 @@ def test_fault_simulation_raises_if_no_leader_is_elected() -> None:
 
 def test_derived_scenario_note_lists_untestable_faults(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(schedule_synthesis, "REPLY_DELAYS_LEASES", (0.3,))
-    strikes, note = derive_faults(speaking(b"*3\r\n$3\r\nSET\r\n"), 4)
-    assert [strike.deed for strike in strikes] == [FaultKind.LATE, FaultKind.MUTE]
+    faults, note = derive_faults(speaking(b"*3\r\n$3\r\nSET\r\n"), 4)
+    assert [fault.kind for fault in faults] == [FaultKind.LATE, FaultKind.MUTE]
     assert note.startswith("in the spec redis_lock with a lease of 4 s, this causes split brain for ")
     assert ", or longer if the work continues after the lock is lost;" in note
     assert note.endswith("; not tested: redis losing its data in a restart, which a proxy cannot cause")
@@ -70,9 +70,9 @@ def test_derived_scenario_note_lists_untestable_faults(monkeypatch: pytest.Monke
 def test_derived_scenario_falls_back_to_pause(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(try_specs, "TICKS_PER_LEASE", 5)
     run = derive_scenario(stage_of("shedlock"))
-    assert run is not None and [strike.deed for strike in run.strikes] == [FaultKind.PAUSE]
+    assert run is not None and [fault.kind for fault in run.faults] == [FaultKind.PAUSE]
 
 
 def test_unknown_client_protocol_skips_counterexample() -> None:
-    strikes, note = derive_faults(speaking(b"HELO"), 4)
-    assert strikes is SkipReason.NO_SPEC and "--spec" in note
+    faults, note = derive_faults(speaking(b"HELO"), 4)
+    assert faults is SkipReason.NO_SPEC and "--spec" in note

@@ -20,14 +20,14 @@ def relaying(what: Callable[[Relay, list[bytes]], Awaitable[None]]) -> None:
     """Before a server that answers each line with the same one."""
 
     async def main() -> None:
-        heard: list[bytes] = []
+        captured: list[bytes] = []
         serving: list[asyncio.Task[None]] = []
 
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             serving.append(asyncio.current_task())
             with contextlib.suppress(ConnectionResetError):
                 while line := await reader.readline():
-                    heard.append(line)
+                    captured.append(line)
                     writer.write(line)
             writer.close()
             with contextlib.suppress(ConnectionResetError):
@@ -35,9 +35,9 @@ def relaying(what: Callable[[Relay, list[bytes]], Awaitable[None]]) -> None:
 
         server = await asyncio.start_server(serve, "127.0.0.1", 0)
         async with listen_on_endpoint(
-            Relay(place=ServerAddress("127.0.0.1", server.sockets[0].getsockname()[1]))
+            Relay(address=ServerAddress("127.0.0.1", server.sockets[0].getsockname()[1]))
         ) as front:
-            await what(front, heard)
+            await what(front, captured)
         server.close()
         await asyncio.gather(*serving)
 
@@ -54,20 +54,20 @@ async def nothing_comes(reader: asyncio.StreamReader) -> None:
 
 
 @pytest.mark.parametrize(
-    ("deed", "arrives"), [(FaultKind.SILENT, False), (FaultKind.MUTE, False), (FaultKind.LATE, True)]
+    ("kind", "arrives"), [(FaultKind.SILENT, False), (FaultKind.MUTE, False), (FaultKind.LATE, True)]
 )
-def test_relay_delivers_held_data_when_fault_ends(deed: FaultKind, arrives: bool) -> None:
-    async def what(front: Relay, heard: list[bytes]) -> None:
+def test_relay_delivers_held_data_when_fault_ends(kind: FaultKind, arrives: bool) -> None:
+    async def what(front: Relay, captured: list[bytes]) -> None:
         reader, writer = await connected(front)
         writer.write(b"one\n")
         assert await reader.readline() == b"one\n"
-        await front.begin(deed)
+        await front.begin(kind)
         writer.write(b"two\n")
-        while arrives and len(heard) < 2:
+        while arrives and len(captured) < 2:
             await asyncio.sleep(0.01)
         await nothing_comes(reader)
-        assert len(heard) == 1 + arrives
-        await front.end(deed)
+        assert len(captured) == 1 + arrives
+        await front.end(kind)
         assert await reader.readline() == b"two\n"
         writer.close()
 
@@ -75,7 +75,7 @@ def test_relay_delivers_held_data_when_fault_ends(deed: FaultKind, arrives: bool
 
 
 def test_relay_forwards_requests_but_withholds_replies() -> None:
-    async def what(front: Relay, heard: list[bytes]) -> None:
+    async def what(front: Relay, captured: list[bytes]) -> None:
         reader, writer = await connected(front)
         writer.write(b"one\n")
         assert await reader.readline() == b"one\n"
@@ -85,17 +85,17 @@ def test_relay_forwards_requests_but_withholds_replies() -> None:
         await asked
         writer.write(b"three\n")
         await nothing_comes(reader)
-        assert heard == [b"one\n", b"two\n"]
+        assert captured == [b"one\n", b"two\n"]
         front.resume()
         assert [await reader.readline() for _ in range(2)] == [b"two\n", b"three\n"]
-        assert front.heard == b"one\ntwo\nthree\n"
+        assert front.captured == b"one\ntwo\nthree\n"
         writer.close()
 
     relaying(what)
 
 
 def test_relay_drops_connection_abandoned_during_partition() -> None:
-    async def what(front: Relay, heard: list[bytes]) -> None:
+    async def what(front: Relay, captured: list[bytes]) -> None:
         await front.begin(FaultKind.SILENT)
         impatient, patient = await connected(front), await connected(front)
         impatient[1].write(b"impatient\n")
@@ -106,14 +106,14 @@ def test_relay_drops_connection_abandoned_during_partition() -> None:
             await asyncio.sleep(0.01)
         await front.end(FaultKind.SILENT)
         assert await patient[0].readline() == b"patient\n"
-        assert heard == [b"patient\n"]
+        assert captured == [b"patient\n"]
         patient[1].close()
 
     relaying(what)
 
 
 def test_relay_resets_and_refuses_connections_during_fault() -> None:
-    async def what(front: Relay, heard: list[bytes]) -> None:
+    async def what(front: Relay, captured: list[bytes]) -> None:
         reader, writer = await connected(front)
         writer.write(b"one\n")
         await reader.readline()
@@ -137,7 +137,7 @@ def test_relay_resets_and_refuses_connections_during_fault() -> None:
 
 def test_lease_mismatch_with_observed_request_warns() -> None:
     place = ServerAddress("127.0.0.1", 1)
-    asks = [Relay(place=place, heard=b'PUT /v1/session/create HTTP/1.1\r\n\r\n{"TTL":"15s"}')]
+    asks = [Relay(address=place, captured=b'PUT /v1/session/create HTTP/1.1\r\n\r\n{"TTL":"15s"}')]
     assert ExternalServer(place, relays=asks).get_lease_seconds() == 15
     assert ExternalServer(place, 14, relays=asks).warn_of_lease_mismatch() == ""
     assert "a lease of 15 s, but --lease is 2 s" in ExternalServer(place, 2, relays=asks).warn_of_lease_mismatch()

@@ -28,7 +28,7 @@ def result(schedule: Schedule, *, wrong: bool) -> TrialResult:
 
 def test_shrink_finds_minimal_failing_scenario(monkeypatch: pytest.MonkeyPatch) -> None:
     async def tried(_: Program, schedule: Schedule) -> TrialResult:
-        cut_off = [strike.lasts for strike in schedule.strikes if strike.deed is FaultKind.SILENT]
+        cut_off = [fault.duration for fault in schedule.faults if fault.kind is FaultKind.SILENT]
         return result(schedule, wrong=any(lasts >= 1 for lasts in cut_off))
 
     monkeypatch.setattr(runner, "run_trial", tried)
@@ -39,7 +39,7 @@ def test_shrink_finds_minimal_failing_scenario(monkeypatch: pytest.MonkeyPatch) 
 
 def test_summary_shows_failure_count_and_rerun_command() -> None:
     one, other = read("reset@0", OF_CONNECTIONS), read("paused@0-2", OF_CONNECTIONS)
-    all_tried = [result(one, wrong=True), result(one, wrong=False), result(other, wrong=True)]
+    all_tried = [result(one, wrong=True), result(one, active_faults=False), result(other, active_faults=True)]
     assert list(summarize_trials(all_tried)) == [
         "scenarios without process pauses: 1 of 2 failed: reset@0 (1 of 2)",
         "scenarios with process pauses: 1 of 1 failed: paused@0-2",
@@ -54,7 +54,9 @@ def test_summary_shows_failure_count_and_rerun_command() -> None:
 
 def test_skipped_scenario_does_not_count_as_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     async def tried(_: Program, schedule: Schedule) -> TrialResult:
-        return replace(result(schedule, wrong=False), unplayed=SkipReason.UNDECIDED if schedule.is_computed else None)
+        return replace(
+            result(schedule, wrong=False), skip_reason=SkipReason.UNDECIDED if schedule.is_computed else None
+        )
 
     monkeypatch.setattr(runner, "run_trial", tried)
     for others, said in (([], ""), (["--schedule", "calm"], "scenarios without process pauses: 0 of 1 failed\n")):

@@ -40,7 +40,7 @@ def test_surviving_mutant_is_listed_first_with_trace() -> None:
     found = collect_inputs(protocol, False, lambda *_: None, lambda: Extras(mistakes=mutation_results), DEFAULT_RUN)
     mistakes = report_of(found, frozenset({MISTAKES}), {}, "1").mistakes
     answers = [one.answer for one in mistakes]
-    assert len(answers) == len(mutation_results.survey.judged) > 4
+    assert len(answers) == len(mutation_results.survey.results) > 4
     assert answers == sorted(answers, key=["not noticed", "not known", "noticed", "no difference"].index)
     volatile = next(one for one in mistakes if one.says == "remove `durable` from `granted`")
     assert (volatile.line, volatile.answer, volatile.by) == (3, "noticed", "tokens_grow")

@@ -21,7 +21,7 @@ from oneleader.spec.typecheck import check, load
 from tests.paths import ROOT
 from tests.properties.declarations import Tape
 from tests.properties.protocols import text_of
-from tests.spec.broken_support import mended, names, promised
+from tests.spec.broken_support import fixed_text, names, promised
 
 BROKEN = ROOT / "spec" / "broken"
 SHIPPED = ROOT / "spec" / "protocols"
@@ -85,7 +85,7 @@ def test_finds_nothing_sooner_than_the_shortest_violation(name: str) -> None:
 @pytest.mark.slow_beyond(7)
 @pytest.mark.parametrize("name", names())
 def test_finds_no_violation_in_fixed_spec(name: str) -> None:
-    protocol, _ = check(Source(f"{name}.elect", mended(name)))
+    protocol, _ = check(Source(f"{name}.elect", fixed_text(name)))
     outcome = search(setting_of(protocol), Limits(depth=3))
     assert (outcome.ended, outcome.steps) == (BmcStatus.CLEAN, 3)
 

@@ -12,7 +12,7 @@ from oneleader.spec.protocol import Protocol
 
 SPEC = """protocol one_vote
 
-"Whoever has a quorum of the only vote that there is leads, for ever."
+"Whoever has a quorum of the only vote that there is leads, forever."
 
 process node:
     durable voted_for: node? = none
