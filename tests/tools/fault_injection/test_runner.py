@@ -39,7 +39,7 @@ def test_shrink_finds_minimal_failing_scenario(monkeypatch: pytest.MonkeyPatch) 
 
 def test_summary_shows_failure_count_and_rerun_command() -> None:
     one, other = read("reset@0", OF_CONNECTIONS), read("paused@0-2", OF_CONNECTIONS)
-    all_tried = [result(one, wrong=True), result(one, active_faults=False), result(other, active_faults=True)]
+    all_tried = [result(one, wrong=True), result(one, wrong=False), result(other, wrong=True)]
     assert list(summarize_trials(all_tried)) == [
         "scenarios without process pauses: 1 of 2 failed: reset@0 (1 of 2)",
         "scenarios with process pauses: 1 of 1 failed: paused@0-2",
