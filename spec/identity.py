@@ -109,15 +109,16 @@ COMPATIBLE: Final[Mapping[str, str]] = {
         "1:e72ae2ecc40dbc767918743c4efcbe1982def1fe8cb68eaf4cf24b70685a65e7"
     ),
     # redis_sentinel
-    "1:3f1483e0f8a1fc2a1ebefb63f59988065972db9c9c02c3a7f28f6ab90597787b": (
+    "1:0ba92571f0ae6ed0dbcf0baeba30a4d7426c90ceba32dfbe94dad06d5561adb0": (
         "1:e61c145e2aa0b385c5f618dee673dcc19108384ab1be0b7c395bdfdfca23f22c"
     ),
 }
 """The released identity under which a changed built-in spec still runs, by the identity of each later version.
 
-`redis_sentinel` has only gained an input. The others only send more messages of the existing types: a sole member
-answers itself, and the membership specs can report their term to another node. Their networks may lose messages,
-so every run of a cluster that mixes the versions is also a run of the latest one.
+`redis_sentinel` has only gained inputs, and steps that nothing but those inputs can cause. The others only send more
+messages of the existing types: a sole member answers itself, and the membership specs can report their term to another
+node. Their networks may lose messages, so every run of a cluster that mixes the versions is also a run of the latest
+one.
 """
 
 
