@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from oneleader.api.exporting import ExportResult, export
     from oneleader.api.generating import GenerateResult, generate
     from oneleader.api.loading import load, parse
+    from oneleader.api.log_validation import LogResult, validate_logs
     from oneleader.api.proving import ProofResult, prove
     from oneleader.api.rechecking import RecheckResult, recheck
     from oneleader.api.results import Counterexample, Result
@@ -42,6 +43,7 @@ __all__ = [
     "ExportResult",
     "GenerateResult",
     "InputError",
+    "LogResult",
     "MissingDependencyError",
     "OneleaderError",
     "ProofResult",
@@ -57,6 +59,7 @@ __all__ = [
     "parse",
     "prove",
     "recheck",
+    "validate_logs",
 ]
 
 _NAMES_BY_MODULE = {
@@ -66,6 +69,7 @@ _NAMES_BY_MODULE = {
     "api.exporting": ("ExportResult", "export"),
     "api.generating": ("GenerateResult", "generate"),
     "api.loading": ("load", "parse"),
+    "api.log_validation": ("LogResult", "validate_logs"),
     "api.proving": ("ProofResult", "prove"),
     "api.rechecking": ("RecheckResult", "recheck"),
     "api.results": ("Counterexample", "Result"),

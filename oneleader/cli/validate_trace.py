@@ -5,10 +5,11 @@ from __future__ import annotations
 import gc
 import json
 from pathlib import Path
+from typing import NoReturn
 
 from click.exceptions import Exit
 
-from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_trace
+from oneleader.cli.console import exit_on_error, fail, handle_output_errors, read, show_report, show_trace
 from oneleader.cli.formats import CHART
 from oneleader.cli.options.nodes import ValidateTraceOptions
 from oneleader.modelcheck.trace_validation.as_json import validation_to_json
@@ -28,6 +29,10 @@ MAX_NAMED_FILES = 3
 def run(request: ValidateTraceOptions) -> None:
     """Check that the recorded traces are a behaviour of the spec, and exit with status 1 if they are not."""
     protocol = read(request.spec)
+    if request.logs is not None:
+        _validate_logs(protocol, request.logs, request)
+    if request.nodes is not None or request.seconds is not None:
+        fail("--nodes and --time require --logs MAP")
     for kind in request.outside:
         if all(kind != declared.name for declared in protocol.kinds):
             kinds = ", ".join(declared.name for declared in protocol.kinds)
@@ -55,6 +60,24 @@ def run(request: ValidateTraceOptions) -> None:
         else:
             _print_result(result, request.traces)
     raise Exit(0 if result.refusal is None else 1)
+
+
+def _validate_logs(protocol: Protocol, log_map: str, request: ValidateTraceOptions) -> NoReturn:
+    # The SAT solver and networkx are slow to import, and traces do not need them.
+    from oneleader.api.log_validation import DEFAULT_SECONDS, validate_logs
+    from oneleader.modelcheck.log_validation.as_text import describe_outcome
+
+    if request.outside or request.upgrades is not None or request.begin:
+        fail("--logs cannot be combined with --outside, --upgrades or --begin")
+    seconds = DEFAULT_SECONDS if request.seconds is None else request.seconds
+    with exit_on_error():
+        result = validate_logs(protocol, log_map, request.traces, nodes=request.nodes, seconds=seconds)
+    with handle_output_errors():
+        if request.as_json:
+            print(json.dumps(result.to_json(), indent=2))
+        else:
+            show_report(describe_outcome(result.outcome))
+    raise Exit(result.exit_status)
 
 
 def with_other(other: Path | None, begin: tuple[str, ...], new: Protocol) -> MixedCluster | None:

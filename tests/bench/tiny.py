@@ -74,6 +74,7 @@ RUNS = {
         "--most 1 --runs 0",
         {"full": lambda protocol: [liveness.build_bounded_model(protocol, 1, str(protocol.fairness))]},
     ),
+    "logs": TinyRun("--events 1", saves=False, has_goals=True),
     "locks": TinyRun("--rounds 1 --operations 2 --locks 2", {"HOLD_SECONDS": 0.1}, has_goals=True),
     "many_elections": TinyRun("--count 1 --seconds 0.1 --port {port}", {"STEADY_SECONDS": 0.1}),
     "mistakes": TinyRun("tiny", {"SPECS": Path(TINY_SPEC).parent}),

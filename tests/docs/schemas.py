@@ -9,6 +9,7 @@ from typing import Any
 import msgspec
 
 from oneleader.modelcheck.diff.as_json import DifferenceFile
+from oneleader.modelcheck.log_validation.verdict import LogVerdict
 from oneleader.modelcheck.mutations.as_json import MutatedFile
 from oneleader.modelcheck.proof.bmc.report import BoundedFile
 from oneleader.modelcheck.proof.verdict_json import ProofFile, RecheckFile
@@ -37,6 +38,7 @@ DOCUMENTS = {
     "proof": Document("Oneleader proof result", ProofFile),
     "recheck": Document("Oneleader certificate recheck result", RecheckFile),
     "validate-trace": Document("Oneleader trace validation result", ValidatedFile),
+    "validate-logs": Document("Oneleader log validation result", LogVerdict),
     "simulate": Document("Oneleader simulation result", SimulatedFile),
     "compare": Document("Oneleader cluster size comparison", ComparisonFile),
     "mutate": Document("Oneleader mutation testing result", MutatedFile),

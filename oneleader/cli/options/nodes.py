@@ -212,18 +212,38 @@ class RunOptions:
 
 @immutable
 class ValidateTraceOptions:
-    """Check the traces of real nodes against the spec.
+    """Check the traces or logs of real nodes against the spec.
 
-    The command reports the first recorded event that the spec does not allow. Exit status: 0 the traces conform, 1 they
-    do not, 2 the files are not traces of this spec.
+    The command reports the first recorded event that the spec does not allow. With --logs, it reads the ordinary logs
+    of any system. Exit status: 0 the files conform, 1 they do not, 2 bad input, 3 unknown (only with --logs).
 
     Examples:
       oneleader validate-trace production node1.ndjson node2.ndjson node3.ndjson
       oneleader validate-trace production --upgrades raft node1.ndjson node2.ndjson node3.ndjson
+      oneleader validate-trace etcd_raft --logs etcd n1.log n2.log n3.log
     """
 
     spec: Spec
-    traces: Annotated[tuple[Path, ...], Argument("The trace files that the nodes recorded, one per node.", "TRACES...")]
+    traces: Annotated[
+        tuple[Path, ...],
+        Argument("The trace files that the nodes recorded, one per node. With --logs, the log files.", "TRACES..."),
+    ]
+    logs: Annotated[
+        str | None,
+        Option(
+            "Read ordinary logs with this map: etcd, sentinel or a TOML file. --json then follows "
+            "docs/validate-logs.schema.json.",
+            metavar="MAP",
+            shown="none",
+        ),
+    ] = None
+    nodes: Annotated[
+        int | None, Option("With --logs, the size of the cluster.", metavar="N", shown="the nodes in the logs")
+    ] = None
+    seconds: Annotated[
+        float | None,
+        Option("With --logs, answer unknown after this time.", ("--time",), metavar="SECONDS", shown="300"),
+    ] = None
     outside: Annotated[
         tuple[str, ...],
         Option(

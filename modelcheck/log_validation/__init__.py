@@ -1,0 +1,15 @@
+"""Decide whether some run of a spec explains the ordinary logs of a system, without comparing clocks.
+
+If the network can lose, duplicate and reorder messages, nodes interact only through a growing set of messages, so no
+global state is ever built. The logs are cut into windows by the spec's counter, such as the term. In each window,
+`graph` lists the steps that each node may have taken, and `paths` asks a SAT solver for one path per node such that
+every received message is sent first.
+
+The two verdicts rest on separate arguments:
+
+- *Explained.* `search` joins the windows into one run, and may skip possibilities to save time. `replay` then checks
+  the run with the reference semantics.
+- *Not explained.* `refute` checks one window under the most generous assumptions about everything outside it.
+
+If neither succeeds, the answer is unknown.
+"""

@@ -1,0 +1,93 @@
+"""Describe the verdict of log validation as text."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from oneleader.modelcheck.log_validation.validate import Outcome
+from oneleader.modelcheck.log_validation.verdict import Explanation, LogLine, LogVerdict, Rejection
+from oneleader.modelcheck.traces.trace import Trace
+from oneleader.spec.control_characters import to_single_line
+
+MAX_LISTED = 5
+MAX_PATTERN_CHARACTERS = 70
+
+
+def describe_outcome(outcome: Outcome) -> Iterator[str | Trace]:
+    """Yield the lines of the report, and the trace to draw among them. Control characters are made visible."""
+    if outcome.trace is not None and outcome.trace.steps:
+        yield outcome.trace
+        yield ""
+    yield from map(to_single_line, _describe_verdict(outcome.verdict))
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def _abridge(entries: list[str]) -> str:
+    rest = len(entries) - MAX_LISTED
+    return ", ".join(entries[:MAX_LISTED]) + (f", and {rest:,} more" if rest > 0 else "")
+
+
+def _quote(line: LogLine) -> str:
+    return f"{line.file}:{line.line}: {line.text}"
+
+
+def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
+    if verdict.rejection is not None:
+        yield from _describe_rejection(verdict.rejection, verdict.counter)
+    nodes = _count(len(verdict.nodes), "node")
+    progress = f"{verdict.explained_events:,} of {_count(verdict.events, 'event')} explained"
+    if verdict.explanation is not None:
+        yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}"
+    elif verdict.rejection is not None and verdict.reason is None:
+        line = verdict.rejection.line
+        place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
+        yield f"{verdict.protocol}: no run of {nodes} explains {place} ({progress})"
+    else:
+        yield f"{verdict.protocol}: unknown: {verdict.reason}" + (f" ({progress})" if verdict.events else "")
+    for node in verdict.nodes:
+        identity = f" ({node.identity})" if node.identity else ""
+        yield f"  {node.name}{identity}: {_abridge(node.files) or 'no log, so nothing is checked about this node'}"
+    if verdict.explanation is not None:
+        yield from _describe_explanation(verdict, verdict.explanation)
+    yield from (f"  note: {note}" for note in verdict.notes)
+    yield from (f"  to decide: {advice}" for advice in verdict.advice)
+
+
+def _describe_rejection(rejection: Rejection, counter: str) -> Iterator[str]:
+    yield from (f"  {_quote(line)}" for line in rejection.preceding)
+    yield f"> {_quote(rejection.line)}"
+    for heading, lines in (
+        ("It contradicts:", rejection.contradicts),
+        (f"The other logs, up to {counter} {rejection.counter}, end with:", rejection.other_nodes),
+        ("Also unexplained:", rejection.also_unexplained),
+    ):
+        if lines:
+            yield heading
+            yield from (f"  {_quote(line)}" for line in lines)
+    yield ""
+
+
+def _describe_explanation(verdict: LogVerdict, run: Explanation) -> Iterator[str]:
+    yield f"Lines matched by the rules of {verdict.map}:"
+    for rule in verdict.rules:
+        is_long = len(rule.match) > MAX_PATTERN_CHARACTERS
+        yield f"  {rule.lines:>7,}  {rule.match[: MAX_PATTERN_CHARACTERS - 3] + '...' if is_long else rule.match}"
+    yield (
+        f"The run has {_count(run.steps, 'step')} and {_count(run.leaderships, 'leadership')}, "
+        "and was replayed with the reference semantics."
+    )
+    yield f"  required to have a line: {', '.join(verdict.always_logged) or 'nothing, so any step may be hidden'}"
+    yield f"  assumed without a line: {_count(sum(run.hidden_steps.values()), 'step')}"
+    yield from (f"  {count:>7,}  {event}" for event, count in run.hidden_steps.items())
+    if run.starts_at is not None:
+        yield f"  assumed start: the spec's initial state, but in {verdict.counter} {run.starts_at}"
+    for gap in run.gaps[:MAX_LISTED]:
+        yield f"  assumed missing: the lines of {_count(gap.steps, 'step')} {gap.where}"
+    if rest := run.gaps[MAX_LISTED:]:
+        yield f"  assumed missing: the lines of {_count(sum(gap.steps for gap in rest), 'step')} in other gaps"
+    if run.undone:
+        yield f"  assumed undone by a crash: {_abridge([f'{line.file}:{line.line}' for line in run.undone])}"
+    yield f"  age of messages: no limit; the oldest is {run.oldest_message} behind its receiver's {verdict.counter}"

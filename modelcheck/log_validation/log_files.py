@@ -1,0 +1,290 @@
+"""Read log files, and work out which node wrote each of them."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
+from pathlib import Path
+from typing import NamedTuple
+
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.log_validation import scan
+from oneleader.modelcheck.log_validation.errors import LimitReachedError, LogInputError
+from oneleader.modelcheck.log_validation.log_map import LogMap, Rule, parse_literal
+from oneleader.spec.immutable import immutable
+from oneleader.spec.types import OptionType
+
+MAX_NODES = 15
+MAX_SCAN_SECONDS = 1e6
+POLL_SECONDS = 0.25
+ROTATION_SUFFIX = re.compile(
+    r"(?:(?<=\.log)[.-][\d._T-]+|-\d{4}-?\d\d-?\d\d[\d._T-]*?(?=\.log))?(\.log)?(?:\.(?:gz|xz|bz2))?$"
+)
+"""What logrotate, the kubelet and etcd add to the name of a rotated log, as in `a.log.1.gz` or `a-2026-01-31.log`."""
+
+
+class Line(NamedTuple):
+    """A line that matches a rule. `rule` is `scan.LOST_LINES` for a sign that other lines were lost."""
+
+    file: str
+    number: int
+    text: str
+    rule: int
+    groups: Mapping[str, str | None]
+
+    @property
+    def location(self) -> str:
+        return f"{self.file}:{self.number}"
+
+
+class Segment(NamedTuple):
+    """The matching lines of one node in one file. `counters` are the counter values that they state."""
+
+    file: str
+    lines: list[Line]
+    counters: list[int]
+
+
+@immutable
+class Source:
+    """The files of one node. `identity` is None if they do not name the node, and `peers` are nodes that it is not."""
+
+    identity: str | None
+    segments: list[Segment]
+    peers: set[str]
+
+
+@immutable
+class LogSet:
+    """All logs.
+
+    Attributes:
+        identities: Every node that the logs mention.
+        matches: The number of lines that each rule matched.
+        notes: What was skipped.
+        doubts: The reasons why a correct system might not follow the spec in these logs.
+    """
+
+    sources: list[Source]
+    identities: list[str]
+    matches: list[int]
+    notes: list[str]
+    doubts: list[str]
+
+
+def read_logs(log_map: LogMap, files: Sequence[tuple[str | None, str]], context: RunContext) -> LogSet:
+    """Read the files, each given with the identity of its node if the user named it.
+
+    Raises:
+        LogInputError: A file cannot be read, or nothing matches in the files of a node.
+        LimitReachedError: The time is up while the lines are matched.
+    """
+    logs = LogSet(sources=[], identities=[], matches=[0] * len(log_map.rules), notes=[], doubts=[])
+    parts: list[Source] = []
+    scanned_files = _scan(log_map, [path for _, path in files], context)
+    for (identity, path), scanned in zip(files, scanned_files, strict=True):
+        context.check()
+        if scanned["error"] is not None:
+            raise LogInputError(f"{path}: {scanned['error']}")
+        for writer, lines in _split_by_writer(path, identity, scanned).items():
+            segment = _make_segment(log_map, path, lines, scanned, logs)
+            parts.append(Source(writer, [segment], set(scanned["peers"])))
+    logs.sources.extend(_group_by_node(parts))
+    for source in logs.sources:
+        if not any(line.rule != scan.LOST_LINES for segment in source.segments for line in segment.lines):
+            raise LogInputError(
+                f"{source.segments[0].file}: no complete line matches a rule of the map {log_map.name}; "
+                "check the map and the log level, or leave the file out"
+            )
+    node_terms = [[term for term in rule.terms if term.group and term.names_node] for rule in log_map.rules]
+    mentioned = {
+        name
+        for source in logs.sources
+        for segment in source.segments
+        for line in segment.lines
+        if line.rule != scan.LOST_LINES
+        for term in node_terms[line.rule]
+        if (name := line.groups[term.text[1:]]) and not (isinstance(term.type, OptionType) and name.lower() == "none")
+    }
+    writers = [source.identity for source in logs.sources if source.identity is not None]
+    logs.identities.extend([*writers, *sorted(mentioned.union(*(part.peers for part in parts)) - set(writers))])
+    return logs
+
+
+def _scan(log_map: LogMap, paths: list[str], context: RunContext) -> Iterator[scan.ScannedFile]:
+    request = scan.ScanRequest(
+        files=paths,
+        rules=[rule.pattern for rule in log_map.rules],
+        identity=list(log_map.identity),
+        peers=list(log_map.peers),
+        seconds=min(max(context.seconds_left, 0.0), MAX_SCAN_SECONDS),
+    )
+    command = [sys.executable, "-I", "-S", scan.__file__, json.dumps(request)]
+    # Descriptors stay open for paths such as /dev/fd/63, which a shell passes for `<(kubectl logs ...)`.
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, close_fds=False) as child:
+        try:
+            output = _read_output(child, context)
+        finally:
+            child.kill()
+    if len(output) < len(paths) and context.is_expired:
+        raise LimitReachedError(
+            f"the time limit was reached while matching the lines of {paths[len(output)]}",
+            f"simplify the regular expressions in {log_map.name}: nested repetition such as (a+)+ is very slow",
+        )
+    context.check()
+    if child.returncode != 0:
+        raise LimitReachedError(f"reading the logs ended with status {child.returncode}", "pass shorter logs")
+    return map(json.loads, output)
+
+
+def _read_output(child: subprocess.Popen[bytes], context: RunContext) -> list[bytes]:
+    """Return the lines that a process writes until it ends or the run has to stop."""
+    while True:
+        try:
+            return child.communicate(timeout=POLL_SECONDS)[0].splitlines()
+        except subprocess.TimeoutExpired:
+            if context.is_expired or context.is_cancelled:
+                child.kill()
+
+
+def _split_by_writer(path: str, identity: str | None, scanned: scan.ScannedFile) -> dict[str | None, list[Line]]:
+    """Return the lines of each node in a file. A file may hold several nodes if every line names its writer."""
+    matches = scanned["matches"]
+    writers = list(scanned["identities"])
+    if len(writers) > 1 and _is_first_name_cut_off(scanned):
+        writers = writers[1:]
+    if identity is not None and writers and writers != [identity]:
+        raise LogInputError(f"{path} was written by {', '.join(writers)}, not by {identity}; remove `{identity}=`")
+    if len(writers) <= 1:
+        lines = [Line(path, number, text, rule, groups) for number, rule, groups, text, _ in matches]
+        return {writers[0] if writers else identity: lines}
+    by_writer: dict[str | None, list[Line]] = {}
+    for number, rule, groups, text, writer in matches:
+        if writer is None and rule != scan.LOST_LINES and number > 1:
+            raise LogInputError(
+                f"{path}:{number}: the file has lines of several nodes ({', '.join(writers)}), and this line does "
+                "not name its node; pass one file for each node"
+            )
+        for owner in writers if rule == scan.LOST_LINES else {writer}.intersection(writers):
+            by_writer.setdefault(owner, []).append(Line(path, number, text, rule, groups))
+    return by_writer
+
+
+def _is_first_name_cut_off(scanned: scan.ScannedFile) -> bool:
+    """Return whether the first writer's name is only an artefact of a first line whose start is missing."""
+    first, *others = scanned["identities"]
+    later_writers = {writer for number, *_, writer in scanned["matches"] if number > 1}
+    if scanned["identities"][first] > 1 or first in later_writers:
+        return False
+    return None not in later_writers or any(other.endswith(first) for other in others)
+
+
+def _make_segment(log_map: LogMap, path: str, lines: list[Line], scanned: scan.ScannedFile, logs: LogSet) -> Segment:
+    """Keep the lines that describe steps or gaps, and record the others in `logs`."""
+    segment = Segment(path, [], [])
+    torn = scanned["torn"]
+    for line in lines:
+        if line.rule == scan.LOST_LINES:
+            segment.lines.append(line)
+            continue
+        rule = log_map.rules[line.rule]
+        counter = read_counter(log_map, rule, line)
+        if line.number == scanned["lines"] and torn is None and _is_cut_short(line, counter, segment.counters):
+            torn = line.number
+            continue
+        logs.matches[line.rule] += 1
+        if rule.outside_spec and logs.matches[line.rule] == 1:
+            logs.doubts.append(f"{line.location} shows {rule.outside_spec}, which the spec does not describe")
+        if rule.gap:
+            segment.lines.append(line._replace(rule=scan.LOST_LINES))
+        elif not rule.ignore and not rule.outside_spec:
+            segment.lines.append(line)
+            segment.counters.extend(() if counter is None else (counter,))
+    if torn is not None and (note := f"{path}:{torn} is incomplete and was skipped") not in logs.notes:
+        logs.notes.append(note)
+    return segment
+
+
+def read_counter(log_map: LogMap, rule: Rule, line: Line) -> int | None:
+    """Return the counter value that a line states, if any."""
+    term = rule.state.get(log_map.counter)
+    text = None if term is None else term.text if term.group is None else line.groups[term.group]
+    if term is None or text is None:
+        return None
+    try:
+        return int(parse_literal(text, term.type))
+    except ValueError as error:
+        raise make_capture_error(log_map, line, text, error) from None
+
+
+def make_capture_error(log_map: LogMap, line: Line, text: str, error: ValueError) -> LogInputError:
+    rule = f"{log_map.name}:{log_map.rules[line.rule].line}"
+    return LogInputError(f"{rule}: the rule captured `{text[:40]}` in {line.location}; {error}; narrow the group")
+
+
+def _is_cut_short(line: Line, counter: int | None, earlier: list[int]) -> bool:
+    """Return whether a line ends in the first digits of the current counter, as when a collector ends a torn line."""
+    if counter is None or not earlier or counter >= earlier[-1] or not line.text.endswith(str(counter)):
+        return False
+    likely = range(earlier[-1], earlier[-1] + min(earlier[-1] // 5 + 1, 10))
+    return any(str(value)[:-1].startswith(str(counter)) for value in likely)
+
+
+def _group_by_node(parts: list[Source]) -> list[Source]:
+    """Join the files of each node. A file that names no node joins those that differ only by a rotation suffix."""
+    stems = [ROTATION_SUFFIX.sub(r"\1", str(Path(part.segments[0].file)), count=1) for part in parts]
+    sources: dict[tuple[str | None, str], Source] = {}
+    for part, stem in zip(parts, stems, strict=True):
+        related = {other.identity for other, other_stem in zip(parts, stems, strict=True) if other_stem == stem}
+        related.discard(None)
+        identity = part.identity or (related.pop() if len(related) == 1 else None)
+        source = sources.setdefault((identity, "" if identity else stem), Source(identity, [], set()))
+        source.segments.extend(part.segments)
+        source.peers.update(part.peers)
+    return list(sources.values())
+
+
+def list_sizes(logs: LogSet, nodes: int | None) -> list[int]:
+    """Return the cluster sizes to try. A node that no log mentions is suspected if the others are too few or even."""
+    named = sum(source.identity is not None for source in logs.sources)
+    mentioned = max(len(logs.identities), named, 1)
+    least = max(mentioned, len(logs.sources))
+    if max(least, nodes or 0) > MAX_NODES:
+        raise LogInputError(f"{max(least, nodes or 0)} nodes are too many (at most {MAX_NODES}); check `identity`")
+    if nodes is not None and nodes < mentioned:
+        raise LogInputError(f"the logs mention {mentioned} nodes ({', '.join(logs.identities)}), not {nodes}")
+    if nodes is not None:
+        return [nodes]
+    # Logs that name no node may be parts of one node's log, so they do not show that the cluster is larger.
+    sizes = [least, max(least | 1, 3), *([mentioned] if 1 < mentioned < least else [])]
+    return list(dict.fromkeys(sizes))
+
+
+def iter_assignments(logs: LogSet, size: int, context: RunContext) -> Iterator[tuple[int, ...]]:
+    """Yield the ways to give each source a node number. Numbers beyond `logs.identities` are nodes without a name.
+
+    Two sources share a node only if there are more sources than nodes.
+    """
+    claimed = {source.identity for source in logs.sources}
+    is_crowded = len(logs.sources) > size
+    free = [
+        node
+        for node in range(size)
+        if is_crowded or node >= len(logs.identities) or logs.identities[node] not in claimed
+    ]
+    options = [
+        [node for node in free if node >= len(logs.identities) or logs.identities[node] not in source.peers]
+        if source.identity is None
+        else [logs.identities.index(source.identity)]
+        for source in logs.sources
+    ]
+    for nodes in product(*options):
+        context.check()
+        unnamed = list(dict.fromkeys(node for node in nodes if node >= len(logs.identities)))
+        is_canonical = unnamed == list(range(len(logs.identities), len(logs.identities) + len(unnamed)))
+        if is_canonical and (is_crowded or len(set(nodes)) == len(nodes)):
+            yield nodes

@@ -1,0 +1,271 @@
+"""Find one path per node through a graph, such that every received message is sent first, with a SAT solver.
+
+The clauses say that the chosen edges of each node form a path, and that a chosen edge sends each received message.
+The order is checked afterwards: if the paths wait for each other, a clause forbids that and the solver runs again.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from functools import cached_property
+from types import TracebackType
+from typing import Self
+
+import networkx as nx
+from pysat.solvers import Solver
+
+from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex
+
+CONFLICTS_PER_POLL = 500
+MERGE_CYCLES = 0
+"""The number of laps at which each cycle of hidden steps becomes one vertex, whose steps can occur in any order."""
+
+
+class PathSolver:
+    """The SAT encoding of a graph, in which variable i + 1 chooses edge i.
+
+    Cycles of hidden steps are removed first. If they are unrolled into `laps` copies, every solution is a run of the
+    spec. With `MERGE_CYCLES`, every run of the spec is a solution.
+    """
+
+    def __init__(self, graph: Graph, laps: int) -> None:
+        self.graph = graph
+        self._ranks: dict[int, tuple[int, ...]] = {}
+        self.edges, roots = self._remove_cycles(laps)
+        self._solver = Solver(name="minicard")
+        self._variable_count = len(self.edges)
+        self._visits: dict[int, int] = defaultdict(self._add_variable)
+        self._excuses: dict[Excuse, int] = defaultdict(self._add_variable)
+        self._starts = {root: self._add_variable() for root in roots}
+        self._goals: dict[tuple[int, int], int] = {}
+        self._senders: dict[int, list[int]] = defaultdict(list)
+        self._first_arrivals: set[tuple[frozenset[int], int]] = set()
+        self._encode()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+        self._solver.delete()
+
+    def get_vertex(self, number: int) -> Vertex:
+        return self.graph.vertices[number % len(self.graph.vertices)]
+
+    def require_counter(self, counter: int) -> None:
+        """Require that some node reaches a counter value."""
+        self._solver.add_clause([visit for n, visit in self._visits.items() if self.get_vertex(n).counter >= counter])
+
+    def solve(self, positions: Sequence[int], *, avoid_excuses: bool = False) -> list[Edge] | None:
+        """Return a run in which each node reaches at least its position, or None if there is none."""
+        goals = [self._get_goal(node, position) for node, position in enumerate(positions)]
+        # Preferences are given up from the end of the list, so a logged event is undone only as a last resort.
+        excuses = sorted(self._excuses, key=lambda excuse: not excuse.undoes) if avoid_excuses else []
+        preferences = [-self._excuses[excuse] for excuse in excuses]
+        while True:
+            self.graph.cluster.context.check()
+            self._solver.conf_budget(CONFLICTS_PER_POLL)
+            is_satisfied = self._solver.solve_limited([*goals, *preferences])
+            if is_satisfied:
+                if (run := self._interleave(self._solver.get_model())) is not None:
+                    return run
+            elif is_satisfied is None:
+                del preferences[len(preferences) // 2 :]  # The preferences are not worth a hard search.
+            else:
+                core = set(self._solver.get_core() or ())
+                conflicting = [literal for literal in preferences if literal in core]
+                if not conflicting:
+                    return None
+                preferences.remove(conflicting[-1])
+
+    def _add_variable(self) -> int:
+        self._variable_count += 1
+        return self._variable_count
+
+    def _remove_cycles(self, laps: int) -> tuple[list[Edge], list[int]]:
+        """Return the edges and roots of a graph whose only cycles are loops. Copy k of vertex v is `v + k * size`."""
+        vertices = self.graph.vertices
+        size = len(vertices)
+        awaited = {edge.received for edge in self.graph.edges}
+        edges = [edge for edge in self.graph.edges if edge.source != edge.target or not awaited.isdisjoint(edge.sent)]
+        hidden: nx.DiGraph[int] = nx.DiGraph()
+        hidden.add_edges_from(
+            (source, target)
+            for source, target, *_ in edges
+            if source != target and vertices[source][1::2] == vertices[target][1::2]
+        )
+        cycles: dict[int, int] = {}
+        # Tarjan's algorithm yields the components in reverse topological order.
+        for index, component in enumerate(nx.strongly_connected_components(hidden)):
+            for number in component:
+                self._ranks[number] = (-index,)
+            if len(component) > 1:
+                cycles.update(dict.fromkeys(component, min(component)))
+        self.graph.cluster.context.check()
+        if laps == MERGE_CYCLES:
+            merged = (
+                edge._replace(source=cycles.get(edge.source, edge.source), target=cycles.get(edge.target, edge.target))
+                for edge in edges
+            )
+            distinct = {edge[:4]: edge for edge in merged if edge.source != edge.target or edge.sent}
+            return list(distinct.values()), [cycles.get(root, root) for root in self.graph.roots]
+        unrolled = []
+        for edge in edges:
+            if edge.source not in cycles:
+                unrolled.append(edge)
+                continue
+            stays = cycles[edge.source] == cycles.get(edge.target)
+            for lap in range(laps):
+                next_lap = lap + (edge.target < edge.source) if stays else 0
+                if next_lap < laps:
+                    unrolled.append(Edge(edge.source + lap * size, edge.target + next_lap * size, *edge[2:]))
+        return unrolled, self.graph.roots
+
+    def _get_rank(self, number: int) -> tuple[int, ...]:
+        """Return a key that grows along every path."""
+        vertex = self.get_vertex(number)
+        return vertex.position, vertex.counter, *self._ranks.get(number % len(self.graph.vertices), (0,)), number
+
+    def _encode(self) -> None:
+        add_clause = self._solver.add_clause
+        visits = self._visits
+        is_available = self.graph.window.is_available
+        entering: dict[int, list[int]] = defaultdict(list, {root: [start] for root, start in self._starts.items()})
+        leaving: dict[int, list[int]] = defaultdict(list)
+        receivers: dict[int, list[int]] = defaultdict(list)
+        for variable, (source, target, received, sent, _, excuse) in enumerate(self.edges, 1):
+            add_clause([-variable, visits[source]])
+            if source != target:
+                entering[target].append(variable)
+                leaving[source].append(variable)
+            if received is not None:
+                receivers[received].append(variable)
+            if excuse is not None:
+                add_clause([-variable, self._excuses[excuse]])
+            for message in sent:
+                self._senders[message].append(variable)
+        self.graph.cluster.context.check()
+        for number in {*visits, *entering}:
+            add_clause([-visits[number], *entering.get(number, ())])
+        starts_by_node = defaultdict(list)
+        for root, start in self._starts.items():
+            starts_by_node[self.get_vertex(root).node].append(start)
+        for alternatives in (*leaving.values(), *starts_by_node.values()):
+            if len(alternatives) > 1:
+                self._solver.add_atmost(alternatives, 1)
+        for message, variables in receivers.items():
+            if not is_available(message):
+                is_sent = self._add_variable()
+                add_clause([-is_sent, *self._senders[message]])
+                for variable in variables:
+                    add_clause([-variable, is_sent])
+
+    def _get_goal(self, node: int, position: int) -> int:
+        if (node, position) not in self._goals:
+            goal = self._goals[node, position] = self._add_variable()
+            visits = ((self.get_vertex(number), visit) for number, visit in self._visits.items())
+            self._solver.add_clause([-goal, *(v for at, v in visits if at.node == node and at.position >= position)])
+        return self._goals[node, position]
+
+    def _interleave(self, model: list[int]) -> list[Edge] | None:
+        """Order the chosen edges, lowest counter first. If they wait for each other, forbid that and return None."""
+        loops: dict[int, list[int]] = defaultdict(list)
+        exits: dict[int, list[int]] = {}
+        for variable in model[: len(self.edges)]:
+            if variable > 0:
+                edge = self.edges[variable - 1]
+                (loops[edge.source] if edge.source == edge.target else exits.setdefault(edge.source, [])).append(
+                    variable
+                )
+        current = {self.get_vertex(root).node: root for root, start in self._starts.items() if model[start - 1] > 0}
+        is_available = self.graph.window.is_available
+        sent: set[int] = set()
+        run: list[Edge] = []
+        is_consistent = True
+        while current:
+            blocked = {}
+            for node, number in sorted(current.items(), key=lambda entry: self.get_vertex(entry[1]).counter):
+                pending = loops.get(number) or exits.get(number)
+                if not pending:
+                    del current[node]
+                    break
+                messages = (self.edges[variable - 1].received for variable in pending)
+                ready = next((i for i, m in enumerate(messages) if m is None or m in sent or is_available(m)), None)
+                if ready is not None:
+                    edge = self.edges[pending.pop(ready) - 1]
+                    run.append(edge)
+                    sent.update(edge.sent)
+                    current[node] = edge.target
+                    break
+                blocked[node] = pending
+            else:
+                is_consistent = False
+                sent.update(self._forbid_deadlock(blocked, current))  # Go on, to find other deadlocks in this round.
+        return run if is_consistent else None
+
+    def _forbid_deadlock(self, blocked: dict[int, list[int]], current: dict[int, int]) -> set[int]:
+        """Add a clause: if all blocked edges are chosen, an earlier edge sends one of their messages. Return those."""
+        get_sender = self.graph.cluster.table.get_sender
+        waits: nx.DiGraph[int] = nx.DiGraph()
+        for node, variables in blocked.items():
+            waits.add_edges_from((node, get_sender(message)) for message in self._list_received(variables))
+        nodes = frozenset(next(nx.attracting_components(waits)))
+        stuck = {variable for node in nodes for variable in blocked[node]}
+        for variable in stuck:
+            edge = self.edges[variable - 1]
+            if (counter := self.get_vertex(edge.target).counter) > self.get_vertex(edge.source).counter:
+                self._require_first_arrival(nodes, counter)
+        awaited = self._list_received(stuck)
+        clause = [-variable for variable in stuck]
+        for message in awaited:
+            number = current[get_sender(message)]
+            for variable in self._senders[message]:
+                source, target, *_ = self.edges[variable - 1]
+                if self._get_rank(source) < self._get_rank(number) or (
+                    source == target == number and variable not in stuck
+                ):
+                    clause.append(variable)
+        self._solver.add_clause(clause)
+        return awaited
+
+    def _require_first_arrival(self, nodes: frozenset[int], counter: int) -> None:
+        """Add clauses: the first of some nodes to reach a counter value cannot have learned it from the others.
+
+        They rule out all variants of the most common deadlock at once.
+        """
+        roots = (root for root in self.graph.window.roots if root.node in nodes)
+        if (nodes, counter) in self._first_arrivals or any(root.counter >= counter for root in roots):
+            return
+        self._first_arrivals.add((nodes, counter))
+        arrivals = [
+            variable for variable, (node, low, high) in self._rises.items() if node in nodes and low < counter <= high
+        ]
+
+        def is_independent(message: int | None) -> bool:
+            return (
+                message is None
+                or self.graph.cluster.table.get_sender(message) not in nodes
+                or self.graph.window.is_available(message)
+                or any(
+                    self.get_vertex(self.edges[sender - 1].target).counter < counter
+                    for sender in self._senders[message]
+                )
+            )
+
+        has_first = self._add_variable()
+        self._solver.add_clause([-has_first, *(v for v in arrivals if is_independent(self.edges[v - 1].received))])
+        for variable in arrivals:
+            self._solver.add_clause([-variable, has_first])
+
+    @cached_property
+    def _rises(self) -> dict[int, tuple[int, int, int]]:
+        """The node and the counter values before and after each edge that raises the counter, by variable."""
+        ends = ((self.get_vertex(edge.source), self.get_vertex(edge.target)) for edge in self.edges)
+        return {
+            variable: (before.node, before.counter, after.counter)
+            for variable, (before, after) in enumerate(ends, 1)
+            if before.counter < after.counter
+        }
+
+    def _list_received(self, variables: Iterable[int]) -> set[int]:
+        return {message for variable in variables if (message := self.edges[variable - 1].received) is not None}

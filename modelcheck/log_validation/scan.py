@@ -1,0 +1,115 @@
+"""Match log files against regular expressions. This module runs as a script in a child process.
+
+A regular expression cannot be interrupted outside the main thread, so only a separate process can meet a time limit.
+The script takes a `ScanRequest` as its argument and writes one `ScannedFile` per line of output, both as JSON.
+It imports only the standard library, so that it starts quickly.
+"""
+
+from __future__ import annotations
+
+import bz2
+import gzip
+import io
+import json
+import lzma
+import re
+import signal
+import sys
+import zlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, TypedDict
+
+MAX_QUOTED_CHARACTERS = 400
+LOST_LINES = -1
+"""The rule index of a line which shows that other lines were lost."""
+LOSS_MARKER = re.compile(r"Suppressed \d+ messages")
+"""The notice of journald's rate limit. Zero bytes, which a power failure leaves in a file, also mark a loss."""
+COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
+
+
+class ScanRequest(TypedDict):
+    files: list[str]
+    rules: list[str]
+    identity: list[str]
+    peers: list[str]
+    seconds: float
+
+
+class ScannedFile(TypedDict):
+    """The result for one file.
+
+    Attributes:
+        matches: The line number, rule index, named groups, text and node identity of each matching line.
+        identities: The first line number at which each identity appears.
+        torn: The number of the last line, if it is incomplete and was skipped.
+    """
+
+    matches: list[tuple[int, int, dict[str, str | None], str, str | None]]
+    identities: dict[str, int]
+    peers: list[str]
+    lines: int
+    torn: int | None
+    error: str | None
+
+
+def read_lines(path: str) -> Iterator[str]:
+    """Yield the lines of a file, which may be compressed. A truncated archive ends with an incomplete line."""
+    with Path(path).open("rb") as file:
+        magic = file.peek(6)
+        if magic.startswith(b"\x28\xb5\x2f\xfd"):
+            raise OSError("zstd archives are not supported; unpack the file with `zstd -d`")
+        stream: Any = file
+        for prefix, module in ((b"\x1f\x8b", gzip), (b"\xfd7zXZ", lzma), (b"BZh", bz2)):
+            if magic.startswith(prefix):
+                stream = module.open(file)
+        try:
+            yield from io.TextIOWrapper(stream, encoding="utf-8", errors="replace", newline="\n")
+        except EOFError:
+            yield ""
+
+
+def scan_file(path: str, request: ScanRequest) -> ScannedFile:
+    rules = list(enumerate(re.compile(pattern).search for pattern in request["rules"]))
+    identity_patterns = [re.compile(pattern) for pattern in request["identity"]]
+    peer_patterns = [re.compile(pattern) for pattern in request["peers"]]
+    scanned = ScannedFile(matches=[], identities={}, peers=[], lines=0, torn=None, error=None)
+    peers: set[str] = set()
+    try:
+        for number, line in enumerate(read_lines(path), 1):
+            if not line.endswith("\n"):
+                scanned["torn"] = number
+                break
+            scanned["lines"] = number
+            text = (COLOUR_CODE.sub("", line) if "\x1b" in line else line).rstrip("\r\n")
+            if "\0" in text or LOSS_MARKER.search(text):
+                scanned["matches"].append((number, LOST_LINES, {}, "", None))
+                text = text.rpartition("\0")[2]
+            identity = None
+            for pattern in identity_patterns:
+                if (match := pattern.search(text)) and (identity := match[1]):
+                    scanned["identities"].setdefault(identity, number)
+                    break
+            for pattern in peer_patterns:
+                peers.update(pattern.findall(text))
+            for index, search in rules:
+                if match := search(text):
+                    start = max(0, min(match.end(), len(text)) - MAX_QUOTED_CHARACTERS)
+                    quoted = text[start : start + MAX_QUOTED_CHARACTERS]
+                    scanned["matches"].append((number, index, match.groupdict(), quoted, identity))
+                    break
+    except (OSError, lzma.LZMAError, zlib.error) as error:
+        scanned["error"] = getattr(error, "strerror", None) or str(error)
+    scanned["peers"] = sorted(peers - {""})
+    return scanned
+
+
+def main(request: ScanRequest) -> None:
+    if hasattr(signal, "alarm"):
+        signal.alarm(int(request["seconds"]) + 2)  # ends this process even if its parent has been killed
+    for path in request["files"]:
+        print(json.dumps(scan_file(path, request)), flush=True)
+
+
+if __name__ == "__main__":
+    main(json.loads(sys.argv[1]))

@@ -1,0 +1,267 @@
+"""Turn the matching lines of one node into a timeline: its events in order, and the gaps between them."""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from itertools import accumulate, pairwise
+from typing import NamedTuple
+
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.log_validation.log_files import Line, Segment, make_capture_error, read_counter
+from oneleader.modelcheck.log_validation.log_map import ANY, SELF, MessageTemplate, Rule, Term, parse_literal
+from oneleader.modelcheck.log_validation.moves import ORIGIN, MoveTable
+from oneleader.modelcheck.log_validation.scan import LOST_LINES
+from oneleader.spec.types import NatType, OptionType, Value
+
+UNKNOWN = object()
+"""The value of `_`, and of a group that did not take part in the match."""
+
+
+@dataclass(frozen=True, eq=False)
+class Claim:
+    """What a line says about a step, apart from counter values. Equal claims are the same object.
+
+    Attributes:
+        state: The slots of `MoveTable.views` that it describes, with their values after the step.
+        receives: The forms that the received message may have, if the line mentions one. `sends` is similar.
+        covers: A bit for each entry of `always_logged` that the line reports.
+    """
+
+    state: tuple[tuple[int, Value], ...]
+    receives: frozenset[int] | None
+    sends: frozenset[int] | None
+    restart: bool
+    before_sync: bool
+    covers: int
+
+
+class Event(NamedTuple):
+    """A line with its meaning, and the counter values that it gives for the state and for the two messages."""
+
+    line: Line
+    claim: Claim
+    counter: int | None
+    received_counter: int | None
+    sent_counter: int | None
+
+
+@dataclass
+class Timeline:
+    """The events of a node. Position p lies before event p, and the last position follows all events.
+
+    Attributes:
+        gaps: The positions at which lines may be missing, each with a description.
+        undone: The events that were logged but never stored, as a lower counter after a crash shows.
+        levels: For each event, the highest counter value logged up to it.
+        ceilings: For each position, the next logged counter value, which bounds hidden steps.
+        crashes: For a position from which a crash may have undone the following events, the position of that crash.
+        doubts: The reasons why the events might be in the wrong order.
+    """
+
+    events: list[Event] = field(default_factory=list)
+    gaps: dict[int, str] = field(default_factory=dict)
+    undone: list[Event] = field(default_factory=list)
+    levels: list[int] = field(default_factory=list)
+    ceilings: list[int] = field(default_factory=list)
+    crashes: dict[int, int] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
+    doubts: list[str] = field(default_factory=list)
+
+    def find_end(self, level: int) -> int:
+        """Return the position before the first event above a level."""
+        return bisect_right(self.levels, level)
+
+    def find_last_dated(self, level: int) -> int:
+        """Return the position after the last event that states a counter value and is not above a level."""
+        position = self.find_end(level)
+        while position and self.events[position - 1].counter is None:
+            position -= 1
+        return position
+
+    def is_break(self, position: int) -> bool:
+        """Return whether the node may have stopped at a position."""
+        return position in self.gaps or self.events[position].claim.restart
+
+
+def build_timeline(
+    table: MoveTable, node: int, identities: Sequence[str], segments: Sequence[Segment], context: RunContext
+) -> Timeline:
+    timeline = Timeline()
+    reader = _EventReader(table, node, {identity: index for index, identity in enumerate(identities)})
+    entries: list[Event | str] = []
+    previous = None
+    for segment in _order_segments(segments, timeline):
+        start = segment.lines[0].location
+        entries.append(f"before {start}" if previous is None else f"between {previous.location} and {start}")
+        for line in segment.lines:
+            context.check()
+            if line.rule == LOST_LINES:
+                entries.append(f"at {line.location}")
+            elif (event := reader.read(line)) is not None:
+                if event.claim.restart and table.log_map.crash_loses_lines and isinstance(entries[-1], Event):
+                    entries.append(f"in the crash before {line.location}")
+                entries.append(event)
+        previous = segment.lines[-1]
+    name = identities[node] if node < len(identities) else str(table.names[node])
+    entries.append(f"by {name}, whose log is missing" if previous is None else f"after {previous.location}")
+    for entry in _remove_undone(entries, timeline):
+        if isinstance(entry, str):
+            timeline.gaps.setdefault(len(timeline.events), entry)
+        else:
+            timeline.events.append(entry)
+    _index_events(timeline)
+    return timeline
+
+
+def _order_segments(segments: Sequence[Segment], timeline: Timeline) -> list[Segment]:
+    """Order the files of a node by their counter values, and remove the lines that an earlier file also has."""
+    usable = [segment for segment in segments if segment.counters]
+    usable = usable or [segment for segment in segments if segment.lines][:1]
+    for segment in segments:
+        if not any(segment is other for other in usable):
+            timeline.notes.append(f"{segment.file} was skipped, because no line in it shows the node's progress")
+
+    def get_order(segment: Segment) -> tuple[list[int], list[int], int]:
+        rotation = re.search(r"\.(\d{1,3})(?:\.[a-z0-9]{2,3})?$", segment.file)
+        return segment.counters[:1], segment.counters[-1:], -int(rotation[1]) if rotation else 0
+
+    ordered: list[Segment] = []
+    for segment in sorted(usable, key=get_order):
+        repeated = _count_repeated(ordered[-1].lines, segment.lines) if ordered else 0
+        if repeated < len(segment.lines):
+            ordered.append(segment._replace(lines=segment.lines[repeated:]))
+    for earlier, later in pairwise(ordered):
+        is_continued = later.lines[0].number > next(s for s in usable if s.file == later.file).lines[0].number
+        if not is_continued and (later.counters[0] < earlier.counters[-1] or later.counters[-1] == earlier.counters[0]):
+            timeline.doubts.append(f"the order of {earlier.file} and {later.file} is unclear; join them into one file")
+    return ordered
+
+
+def _count_repeated(earlier: list[Line], later: list[Line]) -> int:
+    """Return the number of lines at the start of `later` that repeat a part of `earlier`."""
+    for start, line in enumerate(earlier):
+        count = min(len(earlier) - start, len(later))
+        if line.text == later[0].text and all(earlier[start + i].text == later[i].text for i in range(count)):
+            return count
+    return 0
+
+
+def _remove_undone(entries: list[Event | str], timeline: Timeline) -> list[Event | str]:
+    """Remove the `before_sync` events ahead of a crash whose counter exceeds the first value after the crash."""
+    kept: list[Event | str] = []
+    next_counter = ORIGIN
+    unsynced = None  # The number of kept events that directly precede a crash, or None if another event intervenes.
+    for entry in reversed(entries):
+        if isinstance(entry, Event) and unsynced is not None and entry.claim.before_sync:
+            if entry.counter is not None and entry.counter > next_counter:
+                undone = [entry, *(kept.pop() for _ in range(unsynced))]
+                timeline.undone += (event for event in undone if isinstance(event, Event))
+                unsynced = 0
+                continue
+            unsynced = unsynced + 1 if entry.counter is None else None
+        else:
+            unsynced = 0 if isinstance(entry, str) or entry.claim.restart else None
+        if isinstance(entry, Event) and entry.counter is not None:
+            next_counter = entry.counter
+        kept.append(entry)
+    timeline.undone.sort(key=lambda event: (event.line.file, event.line.number))
+    return kept[::-1]
+
+
+def _index_events(timeline: Timeline) -> None:
+    events = timeline.events
+    timeline.levels = list(accumulate((event.counter or 0 for event in events), max))
+    timeline.ceilings = [ORIGIN] * (len(events) + 1)
+    crash = None
+    for position in reversed(range(len(events))):
+        counter = events[position].counter
+        timeline.ceilings[position] = timeline.ceilings[position + 1] if counter is None else counter
+        if timeline.is_break(position + 1):
+            crash = position + 1
+        if crash and events[position].claim.before_sync and timeline.levels[position] == timeline.levels[crash - 1]:
+            timeline.crashes[position] = crash
+        else:
+            crash = None
+
+
+class _EventReader:
+    def __init__(self, table: MoveTable, node: int, nodes: dict[str, int]) -> None:
+        self.table = table
+        self.node = node
+        self.nodes = nodes
+        self.claims: dict[tuple[object, ...], Claim | None] = {}
+        self.claim_groups = [
+            [term.group for term in rule.terms if term.group and not isinstance(term.type, NatType)]
+            for rule in table.log_map.rules
+        ]
+
+    def read(self, line: Line) -> Event | None:
+        """Return the meaning of a line, or None if it is about a message that the node did not exchange with a peer."""
+        rule = self.table.log_map.rules[line.rule]
+        key = (line.rule, *(line.groups[group] for group in self.claim_groups[line.rule]))
+        if key not in self.claims:
+            self.claims[key] = self._make_claim(rule, line)
+        claim = self.claims[key]
+        if claim is None:
+            return None
+        return Event(
+            line=line,
+            claim=claim,
+            counter=read_counter(self.table.log_map, rule, line),
+            received_counter=self._read_message_counter(rule.receives, line),
+            sent_counter=self._read_message_counter(rule.sends, line) if claim.sends else None,
+        )
+
+    def _read_message_counter(self, message: MessageTemplate | None, line: Line) -> int | None:
+        if message is None:
+            return None
+        value = self._evaluate(message.arguments[self.table.counter_positions[message.name]], line)
+        return None if value is UNKNOWN else int(value)
+
+    def _evaluate(self, term: Term, line: Line) -> Value:
+        if term.text == SELF:
+            return self.node
+        text = term.text if term.group is None else line.groups[term.group]
+        if text is None or term.text == ANY:
+            return UNKNOWN
+        if term.names_node and text in self.nodes and not (isinstance(term.type, OptionType) and text == "none"):
+            return self.nodes[text]
+        try:
+            return parse_literal(text, term.type)
+        except ValueError as error:
+            raise make_capture_error(self.table.log_map, line, text, error) from None
+
+    def _match_forms(self, message: MessageTemplate | None, line: Line, *, is_sent: bool) -> frozenset[int] | None:
+        if message is None:
+            return None
+        terms = (message.sender, message.receiver, *message.arguments)
+        expected = [UNKNOWN if isinstance(term.type, NatType) else self._evaluate(term, line) for term in terms]
+        return frozenset(
+            index
+            for index, (name, sender, receiver, arguments) in enumerate(self.table.forms)
+            if name == message.name and sender != receiver and (sender if is_sent else receiver).number == self.node
+            if all(
+                value is UNKNOWN or value == actual
+                for value, actual in zip(expected, (sender.number, receiver.number, *arguments), strict=True)
+            )
+        )
+
+    def _make_claim(self, rule: Rule, line: Line) -> Claim | None:
+        log_map = self.table.log_map
+        receives = self._match_forms(rule.receives, line, is_sent=False)
+        sends = self._match_forms(rule.sends, line, is_sent=True) or None
+        if (rule.receives and not receives) or not (rule.state or sends or receives or rule.restart):
+            return None
+        values = {name: self._evaluate(term, line) for name, term in rule.state.items() if name != log_map.counter}
+        reported = rule if sends else rule._replace(sends=None)
+        return Claim(
+            state=tuple((self.table.slots[name], value) for name, value in values.items() if value is not UNKNOWN),
+            receives=receives,
+            sends=sends,
+            restart=rule.restart,
+            before_sync=rule.before_sync,
+            covers=sum(1 << bit for bit, entry in enumerate(log_map.always_logged) if entry.is_met_by(reported)),
+        )

@@ -1,0 +1,98 @@
+"""The result of log validation. `docs/validate-logs.schema.json` is generated from these types."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from oneleader.modelcheck.render.json_parts import Count, Hash, Part, Positive, one_of, with_description
+
+Answer = Literal["explained", "not explained", "unknown"]
+EXIT_STATUS: dict[Answer, int] = {"explained": 0, "not explained": 1, "unknown": 3}
+
+
+class LogLine(Part):
+    file: str
+    line: Positive
+    text: Annotated[str, with_description("The text of the line, shortened if it is very long.")]
+
+
+class RuleMatches(Part):
+    line: Annotated[Positive, with_description("The line of the map at which the rule starts.")]
+    match: str
+    lines: Annotated[Count, with_description("The number of log lines that the rule matched.")]
+
+
+class LoggedNode(Part):
+    name: Annotated[str, with_description("The name in the chart, such as `node1`.")]
+    identity: Annotated[str | None, with_description("The name in the logs, if they give one.")]
+    files: Annotated[list[str], with_description("The node's logs. The list is empty if they are missing.")]
+
+
+class GapSteps(Part):
+    where: str
+    steps: Annotated[Positive, with_description("The number of assumed steps that would normally write a line.")]
+
+
+class Explanation(Part, kw_only=True):
+    """The run that explains the logs, as confirmed by the reference semantics."""
+
+    steps: Count
+    leaderships: Annotated[Count, with_description("The number of different pairs of a leader and its token.")]
+    starts_at: Annotated[
+        Count | None,
+        with_description(
+            "If the logs begin in the middle of a run, the counter value at which all nodes are assumed to be in the "
+            "spec's initial state."
+        ),
+    ]
+    hidden_steps: Annotated[dict[str, Positive], with_description("The number of steps without a line, by event.")]
+    gaps: Annotated[list[GapSteps], with_description("The places where the run needs lines to be missing.")]
+    undone: Annotated[list[LogLine], with_description("The `before_sync` lines that a crash is assumed to undo.")]
+    oldest_message: Annotated[
+        Count,
+        with_description(
+            "The largest amount by which the counter of a delivered message is below that of its receiver. No verdict "
+            "depends on a limit on this age."
+        ),
+    ]
+
+
+class Rejection(Part, kw_only=True):
+    """The first line, in the order of counter values, that no run explains."""
+
+    line: LogLine
+    node: str
+    counter: Annotated[Count, with_description("The highest counter value that the node has logged up to the line.")]
+    preceding: Annotated[list[LogLine], with_description("The node's previous events.")]
+    contradicts: Annotated[list[LogLine], with_description("The lines in other logs that rule it out.")]
+    other_nodes: Annotated[
+        list[LogLine], with_description("If no single line rules it out, each other node's last event up to `counter`.")
+    ]
+    also_unexplained: Annotated[list[LogLine], with_description("Other nodes' unexplained lines at `counter`.")]
+    run: Annotated[list[str], with_description("The last steps of a run that explains the events before the line.")]
+
+
+class LogVerdict(Part, kw_only=True):
+    """The output of `oneleader validate-trace --logs MAP --json`. Exit status 2 prints only an error."""
+
+    format: Literal["oneleader-validate-logs"]
+    version: Literal[1]
+    protocol: str
+    spec_sha256: Hash
+    map: str
+    answer: Answer
+    exit_status: Annotated[int, one_of(0, 1, 3)]
+    counter: Annotated[str, with_description("The name of the spec's counter, such as `term`.")]
+    always_logged: Annotated[list[str], with_description("The steps that were required to have a line.")]
+    nodes: list[LoggedNode]
+    rules: list[RuleMatches]
+    events: Annotated[Count, with_description("The number of lines that describe a step or a state of their node.")]
+    explained_events: Count
+    notes: Annotated[list[str], with_description("What was skipped or guessed.")]
+    explanation: Explanation | None = None
+    rejection: Annotated[
+        Rejection | None,
+        with_description("If the answer is unknown, the line is unexplained only under the assumptions in `reason`."),
+    ] = None
+    reason: Annotated[str | None, with_description("Why the answer is unknown.")] = None
+    advice: Annotated[list[str], with_description("What would help to decide an unknown answer.")]

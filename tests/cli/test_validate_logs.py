@@ -1,0 +1,213 @@
+"""`oneleader validate-trace --logs`, with a small log format for the spec `raft`."""
+
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import jsonschema
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.log_validation import graph, replay, search
+from tests.paths import ROOT
+from tests.support.commands import run_cli
+
+SCHEMA = json.loads((ROOT / "docs" / "validate-logs.schema.json").read_text(encoding="utf-8"))
+MAP = r"""identity = 'I am (\w+)'
+always_logged = ["term", "role=leader", "send vote"]
+
+[[line]]
+match = '(?P<role>candidate|leader|follower) in (?P<term>\d+)'
+state = { role = "$role", term = "$term" }
+
+[[line]]
+match = 'vote for (?P<peer>\w+) in (?P<term>\d+)'
+sends = "vote($term) to $peer"
+state = { term = "$term" }
+
+[[line]]
+match = 'I am'
+restart = true
+"""
+A = "I am a\nfollower in 0\ncandidate in 1\nleader in 1\nvote for b in 2\n"
+B = "I am b\nfollower in 0\nvote for a in 1\ncandidate in 2\nleader in 2\n"
+C = "I am c\nfollower in 0\nfollower in 2\n"
+
+
+@pytest.fixture
+def run(tmp_path):
+    def run(*options, log_map=MAP, spec="raft", **logs):
+        (tmp_path / "map.toml").write_text(log_map)
+        for name, text in logs.items():
+            (tmp_path / f"{name}.log").write_text(text)
+        files = [f"{name}.log" for name in logs]
+        return run_cli("validate-trace", spec, "--logs", "map.toml", *options, *files, cwd=tmp_path)
+
+    return run
+
+
+@pytest.fixture
+def decide(run):
+    def decide(*options, **logs):
+        result = run("--json", *options, **logs)
+        verdict = json.loads(result.stdout)
+        jsonschema.validate(verdict, SCHEMA)
+        assert result.returncode == verdict["exit_status"]
+        return verdict
+
+    return decide
+
+
+def test_acceptance_reports_matches_and_assumptions(decide):
+    verdict = decide(a=A, b=B, c=C)
+    assert (verdict["exit_status"], verdict["events"]) == (0, 13)
+    assert [(rule["line"], rule["lines"]) for rule in verdict["rules"]] == [(4, 8), (8, 2), (13, 3)]
+    assert verdict["explanation"]["leaderships"] == 2
+    assert verdict["explanation"]["gaps"] == []
+
+
+def test_rejection_names_the_line_and_its_rival(decide):
+    verdict = decide(a=A, b=B, c="I am c\nfollower in 0\ncandidate in 1\nleader in 1\nfollower in 2\n")
+    rejection = verdict["rejection"]
+    assert (verdict["exit_status"], rejection["counter"]) == (1, 1)
+    assert (rejection["line"]["file"], rejection["line"]["line"]) == ("c.log", 4)
+    assert rejection["contradicts"] and rejection["run"]
+
+
+def test_missing_node_may_vote_but_only_once(decide):
+    first = "I am a\nfollower in 0\ncandidate in 1\nleader in 1\n"
+    verdict = decide("--nodes", "3", a=first, b="I am b\nfollower in 0\ncandidate in 1\n")
+    assert verdict["answer"] == "explained"
+    assert ["missing" in gap["where"] for gap in verdict["explanation"]["gaps"]] == [True]
+    assert decide("--nodes", "3", a=first, b=first.replace("am a", "am b"))["answer"] == "not explained"
+
+
+def test_node_that_no_log_mentions_makes_the_answer_unknown(decide):
+    verdict = decide(
+        a="I am a\nfollower in 0\ncandidate in 1\nleader in 1\n", b="I am b\nfollower in 0\ncandidate in 1\n"
+    )
+    assert verdict["exit_status"] == 3
+    assert "--nodes" in verdict["advice"][0]
+
+
+def test_start_in_mid_run_is_reported(decide):
+    verdict = decide("--nodes", "3", a="leader in 700\n", b="follower in 700\ncandidate in 701\n")
+    assert (verdict["answer"], verdict["explanation"]["starts_at"]) == ("explained", 698)
+
+
+@pytest.mark.parametrize("end", ["follower in 1", "follower in 1\n"])
+def test_torn_last_line_is_skipped(decide, end):
+    verdict = decide("--nodes", "3", a=f"I am a\ncandidate in 12\n{end}")
+    assert verdict["answer"] == "explained"
+    assert any("a.log:3" in note for note in verdict["notes"])
+
+
+@pytest.mark.parametrize(
+    ("between", "answer"), [("", "not explained"), ("Suppressed 9 messages\n", "explained"), ("\0\0", "explained")]
+)
+def test_lost_lines_are_a_gap(decide, between, answer):
+    silent = f"I am b\nfollower in 0\n{between}candidate in 2\nleader in 2\n"
+    assert decide(a=A, b=silent, c=C)["answer"] == answer
+
+
+def test_crash_undoes_only_lines_marked_before_sync(decide):
+    logs = {"a": A, "b": B, "c": "I am c\nfollower in 0\ncandidate in 1\nI am c\nfollower in 0\nfollower in 2\n"}
+    assert decide(**logs)["answer"] == "not explained"
+    marked = "[[line]]\nmatch = 'candidate in (?P<t>\\d+)'\nstate = { term = '$t' }\nbefore_sync = true\n"
+    verdict = decide(log_map=MAP.replace("[[line]]\n", marked + "[[line]]\n", 1), **logs)
+    assert [(line["file"], line["line"]) for line in verdict["explanation"]["undone"]] == [("c.log", 3)]
+
+
+def test_log_text_stays_text(run):
+    result = run(a=A, b=B, c=C + "\x1b]0;title\x07 [bold]leader in 2\u202e\n")
+    assert result.returncode == 1
+    assert "[bold]leader in 2" in result.stdout
+    assert not set("\x1b\x07\u202e") & set(result.stdout)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "line", "hint"),
+    [
+        ("restart = true", "restart = yes", 15, "single quotes"),
+        ("restart = true", "restrat = true", 15, "`restart`"),
+        ("restart = true", "", 13, "state"),
+        ("restart = true", "restart = true\ncounter = 'term'", 16, "above the first"),
+        ("'I am'", "'I (am'", 14, "backslash"),
+        ("role = ", "rol = ", 6, "`role`"),
+        ('"$role"', '"boss"', 6, "follower"),
+        ('"$role"', '"$state"', 6, "(?P<state>"),
+        ("vote($term)", "vot($term)", 10, "`vote`"),
+        ("vote($term)", "vote()", 10, "`_`"),
+        ('"send vote"', '"send heartbeat"', 2, "no rule"),
+        ("I am (\\w+)", "I am \\w+", 1, "one group"),
+        ("candidate|leader|follower", "\\w+er|for", 4, "a.log"),
+    ],
+)
+def test_error_in_map_gives_line_and_fix(run, old, new, line, hint):
+    result = run(log_map=MAP.replace(old, new), a=A + "for in 2\n")
+    assert result.returncode == 2
+    assert f"map.toml:{line}: " in result.stderr and hint in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("options", "arguments"),
+    [
+        ((), {"a": A, "b": "nothing of interest\n"}),
+        ((), {"a": ""}),
+        (("absent.log",), {"a": A}),
+        (("--nodes", "1"), {"a": A}),
+        (("--time", "0"), {"a": A}),
+        (("--outside", "node"), {"a": A}),
+        ((), {"a": A + B}),
+        ((), {"a": A, "spec": "lease"}),
+        ((), {"a": A, "spec": "ring"}),
+    ],
+)
+def test_bad_input_exits_with_status_2(run, options, arguments):
+    result = run(*options, **arguments)
+    assert (result.returncode, result.stdout) == (2, "")
+
+
+def test_options_for_logs_need_a_map():
+    assert run_cli("validate-trace", "raft", "--nodes", "3", "a.ndjson").returncode == 2
+
+
+def test_slow_pattern_meets_the_time_limit_outside_the_main_thread(tmp_path):
+    (tmp_path / "map.toml").write_text(MAP.replace("'I am'", "'(x+)+y'"))
+    (tmp_path / "a.log").write_text("x" * 100 + "\n")
+    with ThreadPoolExecutor() as pool:
+        call = pool.submit(
+            api.validate_logs, api.load("raft"), tmp_path / "map.toml", [tmp_path / "a.log"], seconds=0.3
+        )
+    assert call.result().answer == "unknown"
+    assert "regular expressions" in call.result().to_json()["advice"][0]
+
+
+@pytest.mark.slow
+def test_sparse_log_meets_the_time_limit(decide):
+    started = time.process_time()
+    verdict = decide(
+        "--time", "1", "--nodes", "3", a=f"leader in 1\nI am a\nSuppressed 1 messages\nleader in {10**9}\n"
+    )
+    assert verdict["answer"] == "unknown" and verdict["advice"]
+    assert time.process_time() - started < 30
+
+
+def test_oversized_graph_is_unknown(decide, monkeypatch):
+    monkeypatch.setattr(graph, "MAX_EDGES", 10)
+    assert decide(a=A, b=B, c=C)["answer"] == "unknown"
+
+
+@pytest.mark.parametrize("is_dropped", [lambda step: step.sent, lambda step: step.move is None])
+def test_replay_rejects_a_run_with_missing_steps(tmp_path, monkeypatch, is_dropped):
+    keep = search.Search._keep
+
+    def keep_fewer(self, run, cut):
+        keep(self, run, cut)
+        self.run = [step for step in self.run if not is_dropped(step)]
+
+    monkeypatch.setattr(search.Search, "_keep", keep_fewer)
+    for name, text in {"map.toml": MAP, "a": A, "b": B, "c": C}.items():
+        (tmp_path / name).write_text(text)
+    with pytest.raises(replay.ReplayError):
+        api.validate_logs(api.load("raft"), tmp_path / "map.toml", [tmp_path / name for name in "abc"])

@@ -1,0 +1,180 @@
+"""On small random logs, the verdict equals that of a search over all global states of the reference semantics."""
+
+import random
+from functools import cache
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.log_validation.moves import build_model
+from oneleader.modelcheck.semantics.model import StepKind
+from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
+
+NODES = 3
+MAX_TERM = 2
+SPEC = """
+protocol tiny
+
+process node:
+    durable term: nat = 0
+    durable voted_for: node? = none
+    role: follower | candidate | leader = follower
+
+message ask(term: nat)
+message vote(term: nat)
+
+network: loss, duplication, reordering
+faults: restart
+
+input stand() if role != leader:
+    term := term + 1
+    role := candidate
+    voted_for := self
+    broadcast ask(term)
+
+on ask(t) from other if t > term:
+    term := t
+    role := follower
+    voted_for := other
+    send vote(t) to other
+
+on vote(t) from other if role == candidate and t == term:
+    role := leader
+
+leader if role == leader with token term
+
+check quick: 3 nodes, term <= 2
+"""
+RULES = r"""
+[[line]]
+match = '^(?P<role>candidate|leader) (?P<t>\d)'
+state = { role = "$role", term = "$t" }
+[[line]]
+match = '^voted (?P<t>\d) (?P<peer>\d)'
+sends = "vote($t) to $peer"
+state = { term = "$t" }
+[[line]]
+match = '^got (?P<t>\d) (?P<peer>\d)'
+receives = "vote($t) from $peer"
+[[line]]
+match = '^restart'
+restart = true
+"""
+OBLIGATIONS = (
+    [],
+    ["role=leader"],
+    ["term"],
+    ["term", "send vote"],
+    ["term", "send vote", "receive vote", "role=leader"],
+)
+
+
+@cache
+def explore():
+    """Return the steps from each state: the node, the lines that it can write, its obligations and the next state."""
+    model = build_model(api.parse(SPEC), NODES)
+    states = [take_initial_step(model).state]
+    numbers = {states[0]: 0}
+    steps = []
+    for state in states:
+        steps.append([])
+        for successor in attempt_all_steps(model, state):
+            node, packet = successor.step.process.number, successor.step.packet
+            old_term, _, old_role = state.processes[0][node].values
+            term, _, role = successor.state.processes[0][node].values
+            if term > MAX_TERM:
+                continue
+            votes = [("voted", term, sent.receiver.number) for sent in successor.sent if sent.message == "vote"]
+            got = [("got", *packet.arguments, packet.sender.number)] if packet and packet.message == "vote" else []
+            lines = {("restart",)} if successor.step.kind is StepKind.RESTART else {(role, term), *votes, *got}
+            is_elected = role == "leader" != old_role
+            conditions = {
+                "term": term > old_term,
+                "send vote": votes,
+                "role=leader": is_elected,
+                "receive vote": is_elected,
+            }
+            after = successor.state._replace(led=frozenset())
+            if numbers.setdefault(after, len(states)) == len(states):
+                states.append(after)
+            steps[-1].append((node, lines, {name for name, holds in conditions.items() if holds}, numbers[after]))
+    return states, steps
+
+
+def is_explained(logs, always_logged):
+    """Any step may be hidden before the first line of a log, after its last line, or if it need not be logged."""
+    states, steps = explore()
+    covers = {
+        "candidate": {"term", "role=leader"},
+        "leader": {"term", "role=leader"},
+        "voted": {"term", "send vote"},
+        "got": {"receive vote"},
+        "restart": set(),
+    }
+    pending = [(0, (0,) * NODES)]
+    seen = set(pending)
+    while pending:
+        state, positions = pending.pop()
+        if all(position == len(log) for position, log in zip(positions, logs, strict=True)):
+            return True
+        moves = []
+        for node, log in enumerate(logs):
+            term, _, role = states[state].processes[0][node].values
+            if log[positions[node] : positions[node] + 1] == [(role, term)]:
+                moves.append((state, node, positions[node] + 1))
+        for node, lines, obligations, after in steps[state]:
+            log, position = logs[node], positions[node]
+            if ("restart",) in lines:
+                moves += [(after, node, position)] * (position in (0, len(log)))
+                moves += [(after, node, position + 1)] * (log[position : position + 1] == [("restart",)])
+                continue
+            unmet = obligations.intersection(always_logged)
+            for end in range(position, len(log) + 1):
+                is_interrupted = end > position and log[end : end + 1] == [("restart",)]
+                if not unmet or position == 0 or end == len(log) or is_interrupted:
+                    moves.append((after, node, end))
+                if end == len(log) or log[end] not in lines:
+                    break
+                unmet = unmet - covers[log[end][0]]
+        for after, node, position in moves:
+            successor = after, (*positions[:node], position, *positions[node + 1 :])
+            if successor not in seen:
+                seen.add(successor)
+                pending.append(successor)
+    return False
+
+
+def make_logs(rng):
+    """Log a random run, and then perhaps add, remove and swap some lines."""
+    _, steps = explore()
+    logs, state = [[] for _ in range(NODES)], 0
+    for _ in range(rng.randrange(4, 14)):
+        changes = [step for step in steps[state] if step[3] != state]
+        node, lines, _, state = rng.choice([step for step in changes if step[2]] * 3 + changes or steps[state])
+        logs[node] += sorted(line for line in lines if line[0] != "follower")
+    for _ in range(rng.choice([0, 1, 1, 2, 3])):
+        node = rng.randrange(NODES)
+        log, term, peer = logs[node], rng.randint(1, MAX_TERM), (node + rng.randint(1, NODES - 1)) % NODES
+        line = rng.choice([("candidate", term), ("leader", term), ("voted", term, peer), ("got", term, peer)])
+        removed = log.pop(rng.randrange(len(log))) if log and rng.random() < 0.5 else None
+        if removed is None or rng.random() < 0.5:
+            log.insert(rng.randint(0, len(log)), removed or line)
+    return logs
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(3))
+def test_verdict_equals_exhaustive_search(seed, tmp_path):
+    rng = random.Random(seed)
+    protocol = api.parse(SPEC)
+    answers = []
+    while len(answers) < 60:
+        logs, always_logged = make_logs(rng), rng.choice(OBLIGATIONS)
+        (tmp_path / "map.toml").write_text(f"always_logged = {always_logged}\n{RULES}")
+        for node, log in enumerate(logs):
+            (tmp_path / f"{node}.log").write_text("".join(" ".join(map(str, line)) + "\n" for line in log))
+        if files := [f"{node}={tmp_path}/{node}.log" for node, log in enumerate(logs) if log]:
+            answers.append(api.validate_logs(protocol, tmp_path / "map.toml", files, nodes=NODES).answer)
+            expected = "explained" if is_explained(logs, always_logged) else "not explained"
+            assert answers[-1] == expected, (logs, always_logged)
+    assert min(answers.count("explained"), answers.count("not explained")) >= 10
