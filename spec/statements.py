@@ -16,7 +16,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.names import AlreadyReportedError, Context, Names, bind
 from oneleader.spec.narrowing import find_narrowed_options, keep_unchanged_options, reject_unbound_options
 from oneleader.spec.source import Span
-from oneleader.spec.traversal import iter_subexpressions, list_statements
+from oneleader.spec.traversal import iter_subexpressions, list_operands, list_statements
 from oneleader.spec.type_rules import count
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
@@ -260,7 +260,7 @@ def _require_order_independent(statement: ir.Statement, variable: ir.Local, writ
             raise reject("this may depend on the order")
         case _:
             assert_never(statement)
-    for expression in expressions_of(statement):
+    for expression in list_operands(statement):
         for part in _find_shared_reads(expression, variable, names):
             if part.variable in written:
                 raise reject(f"this reads `{part.variable}`, which the loop changes")
@@ -283,26 +283,3 @@ def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Nam
         else []
     )
     return reads + definition_reads
-
-
-def expressions_of(statement: ir.Statement) -> list[ir.Expression]:
-    """Return the expressions of a statement, excluding those of nested statements."""
-    match statement:
-        case ir.Assign(_, key, value):
-            return [value] if key is None else [key, value]
-        case ir.If(arms):
-            return [arm.condition for arm in arms if arm.condition is not None]
-        case ir.Send(_, arguments, receiver):
-            return [*arguments, receiver]
-        case ir.Broadcast(_, arguments) | ir.Call(_, arguments):
-            return list(arguments)
-        case ir.Let(_, value):
-            return [value]
-        case ir.For(_, domain, _) | ir.Choose(_, domain):
-            return [domain]
-        case ir.Assert(condition):
-            return [condition]
-        case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait():
-            return []
-        case _:
-            assert_never(statement)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
 from itertools import chain
 from types import UnionType
-from typing import Any, TypeVar, get_args
+from typing import Any, TypeVar, assert_never, get_args
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
@@ -147,6 +147,29 @@ def find_reads(protocol: Protocol, root: object) -> set[tuple[str, str]]:
 def list_statements(body: tuple[ir.Statement, ...]) -> list[ir.Statement]:
     """Return the statements and all statements nested in them, in source order."""
     return [node for node in walk_nodes(body) if isinstance(node, ir.Statement)]
+
+
+def list_operands(statement: ir.Statement) -> list[ir.Expression]:
+    """Return the expressions of a statement, excluding those of nested statements."""
+    match statement:
+        case ir.Assign(_, key, value):
+            return [value] if key is None else [key, value]
+        case ir.If(arms):
+            return [arm.condition for arm in arms if arm.condition is not None]
+        case ir.Send(_, arguments, receiver):
+            return [*arguments, receiver]
+        case ir.Broadcast(_, arguments) | ir.Call(_, arguments):
+            return list(arguments)
+        case ir.Let(_, value):
+            return [value]
+        case ir.For(_, domain, _) | ir.Choose(_, domain):
+            return [domain]
+        case ir.Assert(condition):
+            return [condition]
+        case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait():
+            return []
+        case _:
+            assert_never(statement)
 
 
 def sort_callees_first(declarations: Sequence[CalleeT]) -> list[CalleeT]:

@@ -12,6 +12,7 @@ from oneleader.spec import syntax
 from oneleader.spec.diagnostics import Diagnostic, SpecError
 from oneleader.spec.source import Source, Span
 from oneleader.spec.syntax import Expression, Word
+from oneleader.spec.traversal import field_names
 
 RESERVED = frozenset(
     ("if", "then", "else", "and", "or", "not", "implies", "in", "exists", "forall", "true", "false", "none", "self")
@@ -19,6 +20,51 @@ RESERVED = frozenset(
 """Words that are keywords in every expression, so a name spelled like one could never be used."""
 
 MAXIMUM_DIGITS = 9
+
+NODE_RULES: dict[str, type] = {
+    "parameter": syntax.Parameter,
+    "protocol": syntax.ProtocolItem,
+    "clock_timer": syntax.ClockPart,
+    "named_type": syntax.NamedType,
+    "range_type": syntax.RangeType,
+    "option": syntax.OptionOf,
+    "set_type": syntax.SetOfType,
+    "map_type": syntax.MapFrom,
+    "table_type": syntax.TableOf,
+    "assign_entry": syntax.AssignStatement,
+    "send": syntax.SendStatement,
+    "broadcast": syntax.BroadcastStatement,
+    "let": syntax.LetStatement,
+    "call_statement": syntax.CallStatement,
+    "pass_statement": syntax.PassStatement,
+    "assert_statement": syntax.AssertStatement,
+    "unreachable": syntax.UnreachableStatement,
+    "wait_statement": syntax.WaitStatement,
+    "name": syntax.NameOf,
+    "call": syntax.CallOf,
+    "none": syntax.NoneLiteral,
+    "myself": syntax.SelfLiteral,
+    "group": syntax.Group,
+    "conditional": syntax.IfThenElse,
+    "method": syntax.FieldOf,
+    "index": syntax.IndexOf,
+}
+"""The grammar rules whose children are the fields of a node, in order."""
+LIST_RULES: dict[str, type] = {
+    "network": syntax.NetworkItem,
+    "faults": syntax.FaultsItem,
+    "fairness": syntax.FairnessItem,
+    "assumption": syntax.AssumptionPart,
+    "timed": syntax.TimedItem,
+    "enumeration": syntax.Enumeration,
+    "record_value": syntax.TupleLiteral,
+    "set_literal": syntax.SetLiteral,
+}
+"""The rules whose children form the only field of a node."""
+CLAUSE_RULES = ("at", "guard", "endpoint_from", "endpoint_to", "until", "elected_by", "within", "body", "fault_of")
+"""The rules that become a `Part` with their only child."""
+TRANSPARENT_RULES = ("start", "description", "number")
+"""The rules that stand for their only child."""
 
 
 class Part(NamedTuple):
@@ -32,8 +78,8 @@ class Part(NamedTuple):
 class Builder(Transformer_NonRecursive[Token, Any]):
     """A Lark transformer that builds the syntax tree of one declaration.
 
-    Each public method handles the grammar rule or terminal of the same name. `offset` is the number of lines in the
-    file before the declaration.
+    Each public method handles the grammar rule or terminal of the same name, and the tables above describe the
+    other rules. `offset` is the number of lines in the file before the declaration.
     """
 
     def __init__(self, offset: int) -> None:
@@ -48,6 +94,18 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def _token_span(self, token: Token) -> Span:
         line, column = (token.line or 1) + self.offset, token.column or 1
         return Span(line, column, (token.end_line or 1) + self.offset, token.end_column or column + 1)
+
+    def __default__(self, rule: str, children: list[Any], meta: Meta) -> Any:
+        """Build the node of a rule that has no method."""
+        if rule in NODE_RULES:
+            field_count = (field_names(NODE_RULES[rule]) or ()).index("span")
+            return NODE_RULES[rule](*children[:field_count], self._span(meta))
+        if rule in LIST_RULES:
+            return LIST_RULES[rule](tuple(children), self._span(meta))
+        if rule in CLAUSE_RULES:
+            return Part(rule, children[0])
+        assert rule in TRANSPARENT_RULES, f"the grammar rule `{rule}` has no syntax node"
+        return children[0]
 
     def NAME(self, token: Token) -> Word:
         if token in RESERVED:
@@ -66,35 +124,14 @@ class Builder(Transformer_NonRecursive[Token, Any]):
 
     # Clauses
 
-    def start(self, _: Meta, children: list[Any]) -> Any:
-        return children[0]
-
     def ordered(self, _: Meta, __: list[Any]) -> Part:
         return Part("ordered", True)
 
     def durable(self, _: Meta, __: list[Any]) -> Part:
         return Part("durable", True)
 
-    def at(self, _: Meta, children: list[Any]) -> Part:
-        return Part("at", children[0])
-
-    def guard(self, _: Meta, children: list[Any]) -> Part:
-        return Part("guard", children[0])
-
-    def endpoint_from(self, _: Meta, children: list[Any]) -> Part:
-        return Part("from", children[0])
-
-    def endpoint_to(self, _: Meta, children: list[Any]) -> Part:
-        return Part("to", children[0])
-
     def description_of(self, _: Meta, children: list[Any]) -> Part:
         return Part("description", children[0].text)
-
-    def until(self, _: Meta, children: list[Any]) -> Part:
-        return Part("until", children[0])
-
-    def elected_by(self, _: Meta, children: list[Any]) -> Part:
-        return Part("elected_by", children[0])
 
     def confirmed_by(self, _: Meta, children: list[Any]) -> Part:
         return Part("confirmed_by", (children[0], children[1]))
@@ -117,25 +154,10 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def with_one(self, meta: Meta, children: list[Any]) -> Part:
         return Part("with_quorum", syntax.QuorumPart(children[0], self._span(meta), one=True))
 
-    def within(self, _: Meta, children: list[Any]) -> Part:
-        return Part("within", children[0])
-
-    def body(self, _: Meta, children: list[Any]) -> Part:
-        return Part("body", children[0])
-
     def leads_to_body(self, _: Meta, children: list[Any]) -> Part:
         return Part("leads_to_body", (children[0], children[1]))
 
-    def parameter(self, meta: Meta, children: list[Any]) -> syntax.Parameter:
-        return syntax.Parameter(children[0], children[1], self._span(meta))
-
     # Top-level declarations
-
-    def protocol(self, meta: Meta, children: list[Any]) -> syntax.ProtocolItem:
-        return syntax.ProtocolItem(children[0], self._span(meta))
-
-    def description(self, _: Meta, children: list[Any]) -> Any:
-        return children[0]
 
     def type_declaration(self, meta: Meta, children: list[Any]) -> syntax.TypeItem:
         return syntax.TypeItem(children[0], tuple(children[1:]), self._span(meta))
@@ -144,12 +166,12 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.RecordItem(children[0], tuple(children[1:]), self._span(meta))
 
     def process(self, meta: Meta, children: list[Any]) -> syntax.ProcessItem:
-        members = tuple(c for c in children[1:] if not isinstance(c, Part))
+        members = tuple(child for child in children[1:] if not isinstance(child, Part))
         return syntax.ProcessItem(children[0], _find_part(children, "ordered", False), members, self._span(meta))
 
     def variable(self, meta: Meta, children: list[Any]) -> syntax.VariableMember:
-        name, of, initial = (c for c in children if not isinstance(c, Part))
-        return syntax.VariableMember(name, _find_part(children, "durable", False), of, initial, self._span(meta))
+        name, type_, initial = (child for child in children if not isinstance(child, Part))
+        return syntax.VariableMember(name, _find_part(children, "durable", False), type_, initial, self._span(meta))
 
     def given(self, meta: Meta, children: list[Any]) -> syntax.GivenMember:
         name = next(child for child in children if isinstance(child, Word))
@@ -167,19 +189,21 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.MessageItem(
             children[0],
             _find_part(children, "parameters", ()),
-            _find_part(children, "from", None),
-            _find_part(children, "to", None),
+            _find_part(children, "endpoint_from", None),
+            _find_part(children, "endpoint_to", None),
             self._span(meta),
         )
 
     def _build_handler(self, event: str, meta: Meta, children: list[Any]) -> syntax.HandlerItem:
-        words = [c for c in children if isinstance(c, Word)]
+        words = [child for child in children if isinstance(child, Word)]
         span = self._span(meta)
         parameters = _find_part(children, "names", None)
         if parameters is None:
             parameters = _find_part(children, "parameters", ())
         guard = _find_part(children, "guard", None)
-        ends = [w.span for w in words] + [c.content.span for c in children if isinstance(c, Part) and c.rule == "at"]
+        ends = [word.span for word in words] + [
+            child.content.span for child in children if isinstance(child, Part) and child.rule == "at"
+        ]
         ends += [guard.span] if guard else []
         last = max(ends, key=lambda s: (s.end_line, s.end_column), default=Span(*(span.line, span.column) * 2))
         head = Span(span.line, span.column, last.end_line, last.end_column)
@@ -223,7 +247,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         )
 
     def leader(self, meta: Meta, children: list[Any]) -> syntax.LeaderItem:
-        condition, token = (c for c in children if not isinstance(c, Part))
+        condition, token = (child for child in children if not isinstance(child, Part))
         return syntax.LeaderItem(
             _find_part(children, "at", None),
             condition,
@@ -235,7 +259,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         )
 
     def writes(self, meta: Meta, children: list[Any]) -> syntax.WritesItem:
-        variable = next(c for c in children if isinstance(c, Word))
+        variable = next(child for child in children if isinstance(child, Word))
         return syntax.WritesItem(_find_part(children, "at", None), variable, self._span(meta))
 
     def seen(self, meta: Meta, children: list[Any]) -> syntax.MappingPart:
@@ -256,19 +280,15 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return Part("without", tuple(words))
 
     def property(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
-        description, kind = _find_part(children, "description", ""), _find_part(children, "at", None)
-        body = _find_part(children, "body", None)
-        without = _find_part(children, "without", ())
-        span = self._span(meta)
-        return syntax.PropertyItem(str(children[0]), children[1], description, kind, body, None, span, None, without)
+        return self._build_property(str(children[0]), meta, children[1:])
 
     def recovers(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
-        return self._build_liveness_property("recovers", meta, children)
+        return self._build_property("recovers", meta, children)
 
     def stays(self, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
-        return self._build_liveness_property("stays", meta, children)
+        return self._build_property("stays", meta, children)
 
-    def _build_liveness_property(self, keyword: str, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
+    def _build_property(self, keyword: str, meta: Meta, children: list[Any]) -> syntax.PropertyItem:
         description, kind = _find_part(children, "description", ""), _find_part(children, "at", None)
         body, quorum = _find_part(children, "body", None), _find_part(children, "with_quorum", None)
         within = _find_part(children, "within", None)
@@ -282,32 +302,17 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         body, then = _find_part(children, "leads_to_body", None)
         return syntax.PropertyItem("leads_to", children[0], description, kind, body, then, self._span(meta))
 
-    def network(self, meta: Meta, children: list[Any]) -> syntax.NetworkItem:
-        return syntax.NetworkItem(tuple(children), self._span(meta))
-
     def no_faults(self, meta: Meta, _: list[Any]) -> syntax.FaultsItem:
         return syntax.FaultsItem((), self._span(meta))
-
-    def faults(self, meta: Meta, children: list[Any]) -> syntax.FaultsItem:
-        return syntax.FaultsItem(tuple(children), self._span(meta))
 
     def no_fairness(self, meta: Meta, _: list[Any]) -> syntax.FairnessItem:
         return syntax.FairnessItem((), self._span(meta))
 
-    def fairness(self, meta: Meta, children: list[Any]) -> syntax.FairnessItem:
-        return syntax.FairnessItem(tuple(children), self._span(meta))
-
-    def assumption(self, meta: Meta, children: list[Any]) -> syntax.AssumptionPart:
-        return syntax.AssumptionPart(tuple(children), self._span(meta))
-
     def fault(self, meta: Meta, children: list[Any]) -> syntax.FaultPart:
-        words = tuple(c for c in children if isinstance(c, Word))
-        limits = [c.value for c in children if isinstance(c, syntax.Number)]
+        words = tuple(child for child in children if isinstance(child, Word))
+        limits = [child.value for child in children if isinstance(child, syntax.Number)]
         kind = _find_part(children, "fault_of", None)
         return syntax.FaultPart(words, limits[0] if limits else None, self._span(meta), kind)
-
-    def fault_of(self, _: Meta, children: list[Any]) -> Part:
-        return Part("fault_of", children[0])
 
     def check(self, meta: Meta, children: list[Any]) -> syntax.CheckItem:
         rows = tuple(children[1:])
@@ -321,12 +326,12 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return syntax.SizePart((children[0].value,), children[1], self._span(meta))
 
     def bound(self, meta: Meta, children: list[Any]) -> syntax.BoundPart:
-        words = [c for c in children if isinstance(c, Word)]
-        limit = next(c for c in children if isinstance(c, syntax.Number))
+        words = [child for child in children if isinstance(child, Word)]
+        limit = next(child for child in children if isinstance(child, syntax.Number))
         return syntax.BoundPart(words[0] if len(words) > 1 else None, words[-1], limit.value, self._span(meta))
 
     def left_out(self, meta: Meta, children: list[Any]) -> syntax.ExcludedFaultPart:
-        words = [c for c in children if isinstance(c, Word)]
+        words = [child for child in children if isinstance(child, Word)]
         span = words[0].span.to(words[-1].span)
         return syntax.ExcludedFaultPart(Word(" ".join(word.text for word in words), span), self._span(meta))
 
@@ -342,55 +347,25 @@ class Builder(Transformer_NonRecursive[Token, Any]):
                 parts.append(child)
         return syntax.CheckRow(tuple(parts), self._span(meta))
 
-    def timed(self, meta: Meta, children: list[Any]) -> syntax.TimedItem:
-        return syntax.TimedItem(tuple(children), self._span(meta))
-
     def clock_duration(self, meta: Meta, children: list[Any]) -> syntax.ClockPart:
         high = children[2] if len(children) > 2 else None
         return syntax.ClockPart(children[0], children[1], self._span(meta), high)
-
-    def clock_timer(self, meta: Meta, children: list[Any]) -> syntax.ClockPart:
-        return syntax.ClockPart(children[0], children[1], self._span(meta))
 
     def clock_rate(self, meta: Meta, children: list[Any]) -> syntax.ClockPart:
         return syntax.ClockPart(children[0], (children[1].value, children[-1].value), self._span(meta))
 
     # Types
 
-    def named_type(self, meta: Meta, children: list[Any]) -> syntax.NamedType:
-        return syntax.NamedType(children[0], self._span(meta))
-
     def signed(self, _: Meta, children: list[Any]) -> int:
         return int(children[-1].value) * (-1 if len(children) > 1 else 1)
 
-    def range_type(self, meta: Meta, children: list[Any]) -> syntax.RangeType:
-        return syntax.RangeType(children[0], children[1], self._span(meta))
-
-    def option(self, meta: Meta, children: list[Any]) -> syntax.OptionOf:
-        return syntax.OptionOf(children[0], self._span(meta))
-
-    def set_type(self, meta: Meta, children: list[Any]) -> syntax.SetOfType:
-        return syntax.SetOfType(children[0], self._span(meta))
-
-    def map_type(self, meta: Meta, children: list[Any]) -> syntax.MapFrom:
-        return syntax.MapFrom(children[0], children[1], self._span(meta))
-
-    def table_type(self, meta: Meta, children: list[Any]) -> syntax.TableOf:
-        return syntax.TableOf(children[0], children[1], children[2], self._span(meta))
-
     def list_type(self, meta: Meta, children: list[Any]) -> syntax.ListOf:
         return syntax.ListOf(children[1], children[2], children[3], self._span(meta))
-
-    def enumeration(self, meta: Meta, children: list[Any]) -> syntax.Enumeration:
-        return syntax.Enumeration(tuple(children), self._span(meta))
 
     # Statements
 
     def assign(self, meta: Meta, children: list[Any]) -> syntax.AssignStatement:
         return syntax.AssignStatement(children[0], None, children[1], self._span(meta))
-
-    def assign_entry(self, meta: Meta, children: list[Any]) -> syntax.AssignStatement:
-        return syntax.AssignStatement(children[0], children[1], children[2], self._span(meta))
 
     def if_statement(self, meta: Meta, children: list[Any]) -> syntax.IfStatement:
         span = self._span(meta)
@@ -416,12 +391,6 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def while_statement(self, meta: Meta, children: list[Any]) -> syntax.WhileStatement:
         return syntax.WhileStatement(children[0], children[1].content, self._span(meta))
 
-    def send(self, meta: Meta, children: list[Any]) -> syntax.SendStatement:
-        return syntax.SendStatement(children[0], children[1], children[2], self._span(meta))
-
-    def broadcast(self, meta: Meta, children: list[Any]) -> syntax.BroadcastStatement:
-        return syntax.BroadcastStatement(children[0], children[1], self._span(meta))
-
     def reset(self, meta: Meta, children: list[Any]) -> syntax.TimerStatement:
         since = children[1] if len(children) > 1 else None
         return syntax.TimerStatement("reset", children[0], self._span(meta), since)
@@ -429,58 +398,16 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def stop(self, meta: Meta, children: list[Any]) -> syntax.TimerStatement:
         return syntax.TimerStatement("stop", children[0], self._span(meta))
 
-    def let(self, meta: Meta, children: list[Any]) -> syntax.LetStatement:
-        return syntax.LetStatement(children[0], children[1], self._span(meta))
-
-    def call_statement(self, meta: Meta, children: list[Any]) -> syntax.CallStatement:
-        return syntax.CallStatement(children[0], children[1], self._span(meta))
-
-    def pass_statement(self, meta: Meta, _: list[Any]) -> syntax.PassStatement:
-        return syntax.PassStatement(self._span(meta))
-
-    def assert_statement(self, meta: Meta, children: list[Any]) -> syntax.AssertStatement:
-        return syntax.AssertStatement(children[0], self._span(meta))
-
-    def unreachable(self, meta: Meta, _: list[Any]) -> syntax.UnreachableStatement:
-        return syntax.UnreachableStatement(self._span(meta))
-
     def choose(self, meta: Meta, children: list[Any]) -> syntax.ChooseStatement:
         return syntax.ChooseStatement(children[1], children[-1], self._span(meta))
 
-    def wait_statement(self, meta: Meta, _: list[Any]) -> syntax.WaitStatement:
-        return syntax.WaitStatement(self._span(meta))
-
     # Expressions
-
-    def name(self, meta: Meta, children: list[Any]) -> syntax.NameOf:
-        return syntax.NameOf(children[0], self._span(meta))
-
-    def call(self, meta: Meta, children: list[Any]) -> syntax.CallOf:
-        return syntax.CallOf(children[0], children[1], self._span(meta))
-
-    def number(self, _: Meta, children: list[Any]) -> Any:
-        return children[0]
 
     def boolean(self, meta: Meta, children: list[Any]) -> syntax.Boolean:
         return syntax.Boolean(str(children[0]) == "true", self._span(meta))
 
-    def none(self, meta: Meta, _: list[Any]) -> syntax.NoneLiteral:
-        return syntax.NoneLiteral(self._span(meta))
-
-    def myself(self, meta: Meta, _: list[Any]) -> syntax.SelfLiteral:
-        return syntax.SelfLiteral(self._span(meta))
-
-    def group(self, meta: Meta, children: list[Any]) -> syntax.Group:
-        return syntax.Group(children[0], self._span(meta))
-
     def empty_set(self, meta: Meta, _: list[Any]) -> syntax.SetLiteral:
         return syntax.SetLiteral((), self._span(meta))
-
-    def record_value(self, meta: Meta, children: list[Any]) -> syntax.TupleLiteral:
-        return syntax.TupleLiteral(tuple(children), self._span(meta))
-
-    def set_literal(self, meta: Meta, children: list[Any]) -> syntax.SetLiteral:
-        return syntax.SetLiteral(tuple(children), self._span(meta))
 
     def set_filter(self, meta: Meta, children: list[Any]) -> syntax.SetFilter:
         generator, condition = children
@@ -496,7 +423,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         )
 
     def quantified(self, meta: Meta, children: list[Any]) -> syntax.QuantifiedOver:
-        words = tuple(c for c in children if isinstance(c, Word))
+        words = tuple(child for child in children if isinstance(child, Word))
         domain, body = children[1 + len(words) :]
         return syntax.QuantifiedOver(str(children[0]), words, domain, body, self._span(meta))
 
@@ -507,7 +434,7 @@ class Builder(Transformer_NonRecursive[Token, Any]):
         return Part("later", ("beside", children[0], _find_part(children, "names", ())))
 
     def underway(self, meta: Meta, children: list[Any]) -> syntax.MessagesOver:
-        message, sender, receiver = (c for c in children[1:-1] if isinstance(c, Word))
+        message, sender, receiver = (child for child in children[1:-1] if isinstance(child, Word))
         names, later = _find_part(children, "names", ()), _find_part(children, "later", None)
         span = self._span(meta)
         return syntax.MessagesOver(str(children[0]), message, names, sender, receiver, later, children[-1], span)
@@ -515,9 +442,6 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def led(self, meta: Meta, children: list[Any]) -> syntax.LeadersOver:
         quantifier, process, token, body = children
         return syntax.LeadersOver(str(quantifier), process, token, body, self._span(meta))
-
-    def conditional(self, meta: Meta, children: list[Any]) -> syntax.IfThenElse:
-        return syntax.IfThenElse(children[0], children[1], children[2], self._span(meta))
 
     def unary(self, meta: Meta, children: list[Any]) -> syntax.Unary:
         return syntax.Unary(str(children[0]), children[1], self._span(meta))
@@ -544,12 +468,6 @@ class Builder(Transformer_NonRecursive[Token, Any]):
     def field(self, meta: Meta, children: list[Any]) -> syntax.FieldOf:
         return syntax.FieldOf(children[0], children[1], None, self._span(meta))
 
-    def method(self, meta: Meta, children: list[Any]) -> syntax.FieldOf:
-        return syntax.FieldOf(children[0], children[1], children[2], self._span(meta))
-
-    def index(self, meta: Meta, children: list[Any]) -> syntax.IndexOf:
-        return syntax.IndexOf(children[0], children[1], self._span(meta))
-
 
 def _make_spec_error(problem: Diagnostic) -> SpecError:
     """Wrap a diagnostic in an error that has no source. The parser catches it and attaches the full source."""
@@ -557,4 +475,4 @@ def _make_spec_error(problem: Diagnostic) -> SpecError:
 
 
 def _find_part(children: list[Any], rule: str, default: Any) -> Any:
-    return next((c.content for c in children if isinstance(c, Part) and c.rule == rule), default)
+    return next((child.content for child in children if isinstance(child, Part) and child.rule == rule), default)

@@ -25,7 +25,7 @@ from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_bodies, walk_with_callees
+from oneleader.spec.traversal import find_nodes, iter_subexpressions, list_bodies, list_operands, walk_with_callees
 from oneleader.spec.types import BoolType, EnumType, Value
 
 Values = frozenset[Value]
@@ -228,6 +228,9 @@ def _run_block(statements: tuple[ir.Statement, ...], states: set[_AbstractState]
 
 def _run_statement(statement: ir.Statement, state: _AbstractState, query: _Query) -> set[_AbstractState]:
     query.effort.spend()
+    if not isinstance(statement, ir.If):  # The control value decides which of its conditions are read.
+        for operand in list_operands(statement):
+            _read(operand, state, query)
     match statement:
         case ir.If(arms):
             ends: set[_AbstractState] = set()
@@ -239,20 +242,14 @@ def _run_statement(statement: ir.Statement, state: _AbstractState, query: _Query
                 if not control:
                     return ends
             return ends | {_AbstractState(control, state.stale)}
-        case ir.For(_, domain, body):
-            _read(domain, state, query)
+        case ir.For(_, _, body):
             states = {state}
             while (more := states | _run_block(body, states, query)) != states:
                 states = more
             return states
-        case ir.Call(procedure, arguments):
-            for argument in arguments:
-                _read(argument, state, query)
+        case ir.Call(procedure):
             return _run_block(query.protocol.procedure(procedure).body, {state}, query)
         case ir.Assign(variable, key, value):
-            for part in (key, value):
-                if part is not None:
-                    _read(part, state, query)
             if variable == query.control:
                 return {_AbstractState(_values_after_assignment(value, query), state.stale)}
             if variable == query.watched and key is None and not query.timer:
@@ -260,23 +257,12 @@ def _run_statement(statement: ir.Statement, state: _AbstractState, query: _Query
             return {state}
         case ir.Reset(timer):
             return {_AbstractState(state.control, False)} if query.timer and timer == query.watched else {state}
-        case ir.Send(_, arguments, receiver):
-            for part in (*arguments, receiver):
-                _read(part, state, query)
-        case ir.Broadcast(_, arguments):
-            for part in arguments:
-                _read(part, state, query)
-        case ir.Let(_, value) | ir.Choose(_, value):
-            _read(value, state, query)
-        case ir.Assert(condition):
-            _read(condition, state, query)
         case ir.Unreachable():
             return set()
-        case ir.Stop() | ir.Pass() | ir.Wait():
-            pass
+        case ir.Send() | ir.Broadcast() | ir.Let() | ir.Choose() | ir.Assert() | ir.Stop() | ir.Pass() | ir.Wait():
+            return {state}
         case _:
             assert_never(statement)
-    return {state}
 
 
 def _values_after_assignment(value: ir.Expression, query: _Query) -> Values:

@@ -18,9 +18,9 @@ from oneleader.modelcheck.proof.encode.claims import (
     make_history_claim,
 )
 from oneleader.modelcheck.proof.encode.instantiation import collect_ground_numbers, instantiate_numbers
-from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms
+from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, negation, subterms, unfold_definitions
 from oneleader.modelcheck.proof.encode.obligations import render_function_declaration
-from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, unfold_step_and_quorums
+from oneleader.modelcheck.proof.encode.propositional import CnfBuilder, define_exact_quorums
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, render_preamble
 from oneleader.spec.protocol import PropertyKind
@@ -73,7 +73,7 @@ def asked_of_z3(setting: Setting, parts: list[Term]) -> str:
 
 def clauses_satisfiable(setting: Setting, parts: list[Term], dice: random.Random) -> tuple[bool, list[Term]] | None:
     """Whether the clauses are; and the formulas without quantifiers that they stand for. None where there are many."""
-    unfolded = [unfold_step_and_quorums(setting, {}, part) for part in parts]
+    unfolded = [unfold_definitions(part, define_exact_quorums(setting)) for part in parts]
     serial = count()
 
     def skolem(sort: str, _: int) -> Term:

@@ -10,7 +10,7 @@ If the clauses are unsatisfiable, so is the formula. The converse need not hold.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations, pairwise, product
 from operator import neg
 
@@ -385,10 +385,3 @@ class CnfBuilder:
                         -self._difference(middle, right, second),
                         self._difference(left, right, limits[0]),
                     )
-
-
-def unfold_step_and_quorums(
-    setting: Setting, changes: Mapping[str, Callable[[tuple[logic.Term, ...]], logic.Term]], term: logic.Term
-) -> logic.Term:
-    """Replace the post-state symbols and the quorum predicates in `term` with their definitions."""
-    return logic.unfold_definitions(term, {**define_exact_quorums(setting), **changes})
