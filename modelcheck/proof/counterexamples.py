@@ -235,7 +235,8 @@ def explore_checks(
     # Importing the search engines takes half a second, and not every proof needs them.
     from oneleader.modelcheck.base.outcome import Limits
     from oneleader.modelcheck.search.checks import Options, run_check
-    from oneleader.modelcheck.search.engines import Choice, EngineUnavailableError
+    from oneleader.modelcheck.search.engines import EngineUnavailableError
+    from oneleader.modelcheck.search.options import Choice
 
     # Override the faults only if the user did, so that a check's own restrictions otherwise apply.
     faults = proof.faults if proof.faults != proof.original.faults else None

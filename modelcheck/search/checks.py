@@ -20,7 +20,6 @@ from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.combine import build_verdict
-from oneleader.modelcheck.search.engines import EngineKind
 from oneleader.modelcheck.search.exploration import (
     RemarkCallback,
     report_bad_initial_state,
@@ -29,6 +28,7 @@ from oneleader.modelcheck.search.exploration import (
     search_safety,
 )
 from oneleader.modelcheck.search.models import build_models, describe_sizes, split_proof_invariants
+from oneleader.modelcheck.search.options import EngineKind
 from oneleader.modelcheck.search.options import Options as Options
 from oneleader.modelcheck.search.resume import ExplorationCheckpoint
 from oneleader.modelcheck.search.reuse import REUSE_REMARK, EarlierRun, is_reusable

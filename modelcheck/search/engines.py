@@ -10,13 +10,11 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field, replace
-from enum import Enum
-from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.checkpoint import (
     RESTARTED_REMARK,
@@ -38,6 +36,7 @@ from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
+from oneleader.modelcheck.search.options import Choice, EngineKind, Options
 from oneleader.modelcheck.search.python_engine import PythonSearch
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import list_checked_properties
@@ -45,18 +44,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.immutable import immutable
 
 if TYPE_CHECKING:
-    from oneleader.modelcheck.sharded.search import Distribution, ShardedSearch
-
-POR_THRESHOLD_STATES = 500_000
-"""The number of states after which to switch to POR. Searching them takes about as long as compiling the POR search."""
-
-
-class EngineKind(Enum):
-    """The engine that the user requested."""
-
-    AUTO = "auto"
-    NATIVE = "native"
-    PYTHON = "python"
+    from oneleader.modelcheck.sharded.search import ShardedSearch
 
 
 @immutable
@@ -77,84 +65,39 @@ class Engine:
     """Whether the limits of `no_compiler` apply."""
 
 
-@immutable
-class Choice:
-    """The user's choice of engine and reductions.
-
-    Attributes:
-        reductions: Names from `modelcheck.analysis.reductions`.
-        reduced_after: The number of states after which to switch to partial-order reduction, or None for never. It
-            applies only if all reductions are enabled.
-        fingerprints: The seed for hash compaction, or None to store full states.
-    """
-
-    engine: EngineKind = EngineKind.AUTO
-    reductions: frozenset[str] = ALL
-    reduced_after: int | None = POR_THRESHOLD_STATES
-    fingerprints: int | None = None
-
-
 class EngineUnavailableError(Exception):
     """The requested engine cannot search this model."""
 
 
-def prepare_engine(
-    model: Model,
-    choice: Choice,
-    seconds: float = 0.0,
-    checkpoint_directory: Path | None = None,
-    distribution: Distribution | None = None,
-    *,
-    state_limit: float = no_compiler.MAX_STATES,
-    run: RunContext = DEFAULT_RUN,
-) -> Engine:
-    """Prepare an engine for a model, falling back to the Python engine if that is allowed.
-
-    Args:
-        model: The model to search.
-        choice: The requested engine and reductions.
-        seconds: The time limit of the search, or 0 for none.
-        checkpoint_directory: The checkpoint directory, if any.
-        distribution: The workers of a sharded search, if any.
-        state_limit: The limit of the Python engine if no C compiler works. A time limit replaces it.
-        run: The run that can stop the analyses and the compiler.
+def prepare_engine(model: Model, options: Options) -> Engine:
+    """Prepare the native engine for a model, or fall back to the Python engine if the options allow that.
 
     Raises:
         EngineUnavailableError: The native engine is unavailable, but was requested or is needed by an option.
     """
-    if checkpoint_directory is not None or distribution is not None or choice.fingerprints is not None:
-        try:
-            # Under a time limit, the analysis might find different reductions than the checkpoint uses.
-            return prepare_native_engine(
-                model,
-                choice,
-                seconds if checkpoint_directory is None else 0.0,
-                checkpoint_directory,
-                distribution,
-                run=run,
-            )
-        except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
-            if distribution is None:
-                option = "--resume"
-            elif distribution.pool.where:
-                option = "--on"
-            else:
-                option = "--disk"
-            option = option if choice.fingerprints is None else "--hash-compaction"
-            raise EngineUnavailableError(f"{option} needs the native engine: {problem}") from problem
-    if choice.engine is EngineKind.PYTHON:
+    option = _find_native_option(options)
+    if option is None and options.choice.engine is EngineKind.PYTHON:
         return prepare_python_engine(model)
     try:
-        return prepare_native_engine(model, choice, seconds, run=run)
-    except (CompilerNotFoundError, CompilationError) as problem:
-        if choice.engine is EngineKind.NATIVE:
+        return prepare_native_engine(model, options)
+    except (CompilerNotFoundError, CompilationError, UnsupportedModelError) as problem:
+        if option is not None:
+            raise EngineUnavailableError(f"{option} needs the native engine: {problem}") from problem
+        if options.choice.engine is EngineKind.NATIVE:
             raise EngineUnavailableError(str(problem)) from problem
-        remarks = (no_compiler.describe_fallback(problem),)
-        return prepare_python_engine(model, remarks, state_limit=math.inf if seconds else state_limit)
-    except UnsupportedModelError as problem:
-        if choice.engine is EngineKind.NATIVE:
-            raise EngineUnavailableError(str(problem)) from problem
-        return prepare_python_engine(model, (f"using the slower Python engine: {problem}",))
+        if isinstance(problem, UnsupportedModelError):
+            return prepare_python_engine(model, (f"using the slower Python engine: {problem}",))
+        state_limit = math.inf if options.limits.seconds else no_compiler.compute_state_limit(options.python_states)
+        return prepare_python_engine(model, (no_compiler.describe_fallback(problem),), state_limit=state_limit)
+
+
+def _find_native_option(options: Options) -> str | None:
+    """Return a command-line option in use that only the native engine supports."""
+    if options.choice.fingerprints is not None:
+        return "--hash-compaction"
+    if options.distribution is not None:
+        return "--on" if options.distribution.pool.where else "--disk"
+    return None if options.checkpoint_directory is None else "--resume"
 
 
 def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, state_limit: float = math.inf) -> Engine:
@@ -169,15 +112,7 @@ def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, state_
     )
 
 
-def prepare_native_engine(
-    model: Model,
-    choice: Choice,
-    seconds: float = 0.0,
-    checkpoint_directory: Path | None = None,
-    distribution: Distribution | None = None,
-    *,
-    run: RunContext = DEFAULT_RUN,
-) -> Engine:
+def prepare_native_engine(model: Model, options: Options) -> Engine:
     """Prepare the native engine. The time spent on finding reductions counts against the time limit.
 
     Raises:
@@ -185,20 +120,21 @@ def prepare_native_engine(
         CompilationError: The generated code did not compile.
         UnsupportedModelError: The native engine cannot represent the model.
     """
+    choice = options.choice
     start = time.monotonic()
-    reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, seconds, run)
+    # Under a time limit, the analysis might find different reductions than a checkpoint uses.
+    seconds = options.limits.seconds if options.checkpoint_directory is None else 0.0
+    reductions = find_reductions(_drop_unselected_properties(model), choice.reductions, seconds, options.run)
     spent = time.monotonic() - start
     if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
-    plain = _compile_search(model, reductions, checkpoint_directory, distribution, run)
+    plain = _compile_search(model, reductions, options)
     after = choice.reduced_after if choice.reductions == ALL and steps_commute(model) else None
 
     def reduced(witnessed: frozenset[str]) -> Search:
         left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
         try:
-            return _compile_search(
-                left, replace(reductions, partial_order=True), checkpoint_directory, distribution, run
-            )
+            return _compile_search(left, replace(reductions, partial_order=True), options)
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -231,17 +167,12 @@ def _drop_unselected_properties(model: Model) -> Model:
     return replace(model, protocol=replace(model.protocol, properties=selected))
 
 
-def _compile_search(
-    model: Model,
-    reductions: Reductions,
-    checkpoint_directory: Path | None,
-    distribution: Distribution | None,
-    run: RunContext,
-) -> Search:
+def _compile_search(model: Model, reductions: Reductions, options: Options) -> Search:
     """Compile a model and return a factory for its search.
 
     Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.
     """
+    checkpoint_directory, distribution, run = options.checkpoint_directory, options.distribution, options.run
     emitted = emit(model, reductions)
     if distribution is not None:
         native = compile_model(add_sharding(emitted), run=run)

@@ -20,9 +20,9 @@ from oneleader.modelcheck.search.answers import (
     describe_stop,
     iter_property_results,
 )
-from oneleader.modelcheck.search.engines import Engine, EngineKind, prepare_engine
+from oneleader.modelcheck.search.engines import Engine, prepare_engine
 from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES, SHORT_SEARCH_STATES, precompile_ahead
-from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.options import EngineKind, Options
 from oneleader.modelcheck.search.sampling import prepare_sampling_engine
 from oneleader.modelcheck.search.verdict import Answer, Exploration
 from oneleader.modelcheck.semantics.initial_states import bounds_of_given
@@ -46,17 +46,8 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
     """
     run = options.run
     disjoint = find_disjoint_quorums(model) if model.only is None or QUORUMS_INTERSECT in model.only else None
-    state_limit = no_compiler.compute_state_limit(options.python_states)
     if options.sampling is None:
-        engine = prepare_engine(
-            model,
-            options.choice,
-            options.limits.seconds,
-            options.checkpoint_directory,
-            options.distribution,
-            state_limit=state_limit,
-            run=run,
-        )
+        engine = prepare_engine(model, options)
     else:
         engine = prepare_sampling_engine(model, options.choice, options.sampling, run)
     for remark in engine.remarks:
@@ -69,7 +60,7 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
     answer, reason = decide_exploration(model, outcome, hit, trace, disjoint is not None, run)
     python_limit = None
     if engine.is_limited and answer is not Answer.VIOLATED:
-        python_limit = no_compiler.find_reached_limit(model, outcome, state_limit)
+        python_limit = no_compiler.find_reached_limit(model, outcome, options.python_states)
     return Exploration(
         model=model,
         engine=engine.name,

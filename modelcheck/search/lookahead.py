@@ -16,7 +16,8 @@ from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.precompile import can_start_build, prepare
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.tiers import precompile_shared
-from oneleader.modelcheck.search.engines import Choice, precompile_search
+from oneleader.modelcheck.search.engines import precompile_search
+from oneleader.modelcheck.search.options import Choice
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.protocol import PropertyKind
 

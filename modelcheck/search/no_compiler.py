@@ -63,9 +63,9 @@ def sort_by_size(models: list[Model]) -> list[Model]:
     return sorted(models, key=lambda model: (model.for_proofs, sum(model.sizes)))
 
 
-def find_reached_limit(model: Model, outcome: Outcome, state_limit: int) -> PythonLimit | None:
+def find_reached_limit(model: Model, outcome: Outcome, used_states: int) -> PythonLimit | None:
     """Return why a model is left undecided after a limited safety search, or None if the limits do not affect it."""
-    if outcome.status is Status.DEPTH and outcome.states > state_limit:
+    if outcome.status is Status.DEPTH and outcome.states > compute_state_limit(used_states):
         return PythonLimit.STATES
     if outcome.status is Status.EXHAUSTED and outcome.states > MAX_STATES_FOR_LIVENESS and liveness_properties(model):
         return PythonLimit.LIVENESS_STATES

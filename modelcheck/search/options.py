@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import typing
 from dataclasses import replace
+from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.search.engines import Choice
-from oneleader.modelcheck.search.sampling import Sampling
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.fairness import Fairness
 from oneleader.spec.immutable import immutable
@@ -18,6 +18,42 @@ from oneleader.spec.protocol import Fault, Network, Property, Timing
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution
+
+POR_THRESHOLD_STATES = 500_000
+"""The number of states after which to switch to POR. Searching them takes about as long as compiling the POR search."""
+
+
+class EngineKind(Enum):
+    """The engine that the user requested."""
+
+    AUTO = "auto"
+    NATIVE = "native"
+    PYTHON = "python"
+
+
+@immutable
+class Choice:
+    """The user's choice of engine and reductions.
+
+    Attributes:
+        reductions: Names from `modelcheck.analysis.reductions`.
+        reduced_after: The number of states after which to switch to partial-order reduction, or None for never. It
+            applies only if all reductions are enabled.
+        fingerprints: The seed for hash compaction, or None to store full states.
+    """
+
+    engine: EngineKind = EngineKind.AUTO
+    reductions: frozenset[str] = ALL
+    reduced_after: int | None = POR_THRESHOLD_STATES
+    fingerprints: int | None = None
+
+
+@immutable
+class Sampling:
+    """The settings for random walks. `walks` is the maximum number of walks, or 0 for no limit."""
+
+    seed: int = 1
+    walks: int = 0
 
 
 class RecoveryProver(typing.Protocol):

@@ -18,22 +18,14 @@ from oneleader.modelcheck.native.precompile import find_reductions
 from oneleader.modelcheck.native.random_walk import compile_walker, walk
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
-from oneleader.modelcheck.search.engines import Choice, Engine, EngineKind, EngineUnavailableError, describe_symmetry
+from oneleader.modelcheck.search.engines import Engine, EngineUnavailableError, describe_symmetry
+from oneleader.modelcheck.search.options import Choice, EngineKind, Sampling
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.traces.shrink import SHORTENING_SECONDS, shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
-from oneleader.spec.immutable import immutable
 
 ANALYSIS_SECONDS = 10.0
 """The time budget passed to the search for reductions, which may use half of it."""
-
-
-@immutable
-class Sampling:
-    """The settings for random walks. `walks` is the maximum number of walks, or 0 for no limit."""
-
-    seed: int = 1
-    walks: int = 0
 
 
 def prepare_sampling_engine(model: Model, choice: Choice, sampling: Sampling, run: RunContext) -> Engine:

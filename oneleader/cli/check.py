@@ -42,9 +42,8 @@ from oneleader.modelcheck.analysis.reductions import (
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.engines import POR_THRESHOLD_STATES, Choice, EngineKind
 from oneleader.modelcheck.search.exploration import RemarkCallback
-from oneleader.modelcheck.search.sampling import Sampling
+from oneleader.modelcheck.search.options import POR_THRESHOLD_STATES, Choice, EngineKind, Sampling
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 

@@ -13,7 +13,7 @@ from oneleader.cli.options.checking import CheckOptions
 from oneleader.modelcheck.base.memory import is_in_memory
 from oneleader.modelcheck.base.ray_cluster import LOCAL, ClusterError, connect_to_cluster, is_address, list_machines
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.search.engines import EngineKind
+from oneleader.modelcheck.search.options import EngineKind
 
 if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution

@@ -15,7 +15,7 @@ import pytest
 from oneleader.cli.check import REDUCTIONS
 from oneleader.cli.main import COMMANDS, app, main
 from oneleader.cli.options import checking
-from oneleader.modelcheck.search.engines import EngineKind
+from oneleader.modelcheck.search.options import EngineKind
 from oneleader.spec.builtin import list_builtin_specs
 from tests.paths import PYTHONPATH
 from tests.support.commands import run_cli

@@ -65,7 +65,7 @@ def test_violated_property_is_decided(spec):
 
 
 def test_total_time_stops_every_check_and_reports_each(spec, monkeypatch):
-    monkeypatch.setattr(exploration, "prepare_engine", lambda *_, run, **__: run.wait(Future()))
+    monkeypatch.setattr(exploration, "prepare_engine", lambda _, options: options.run.wait(Future()))
     status, output = answer("check stuck.elect --total-time 200ms --json")
     verdicts = json.loads(output)
     assert status == 3

@@ -13,7 +13,7 @@ from referencing import Registry, Resource
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.render.verdict_json import verdict_to_json
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
 from oneleader.spec.source import Source

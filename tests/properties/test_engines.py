@@ -18,7 +18,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, 
 from oneleader.modelcheck.native.engine import build_explorer
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.renaming import canonicalize, count_orbits, list_permutations, orbit, permute_state
 from oneleader.modelcheck.traces.trace import is_behaviour

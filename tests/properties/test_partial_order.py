@@ -21,8 +21,8 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native import build
 from oneleader.modelcheck.native.engine import build_explorer
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.engines import Choice
 from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Choice
 from oneleader.modelcheck.sharded.search import Distribution
 from oneleader.modelcheck.sharded.worker_pool import LocalPool
 from oneleader.spec.overrides import check_from

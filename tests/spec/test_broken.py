@@ -8,7 +8,7 @@ import pytest
 
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

@@ -13,7 +13,7 @@ from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.runtime.steps import Reset

@@ -3,7 +3,7 @@
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.format import format_source
 from oneleader.spec.source import Source

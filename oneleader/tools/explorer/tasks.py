@@ -10,13 +10,14 @@ from oneleader.api.checking import CheckPlan, run_checks
 from oneleader.api.loading import parse
 from oneleader.api.results import ignore
 from oneleader.modelcheck.base.memory import get_default_memory_limit
-from oneleader.modelcheck.base.outcome import Limits, Progress, Status
-from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.native.build import QUICKLY_COMPILED
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.render.state_graph import TooManyStatesError
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.engines import EngineUnavailableError, prepare_engine
+from oneleader.modelcheck.search.exploration import watch_search
 from oneleader.modelcheck.search.minimal_faults import find_minimal_faults, summarize_causes
 from oneleader.modelcheck.search.models import build_model, describe_sizes
 from oneleader.modelcheck.search.verdict import Answer, Verdict
@@ -108,10 +109,6 @@ def _use_all_cores(options: Options) -> Options:
     return replace(options, limits=Limits(threads=RUN.jobs, run=RUN))
 
 
-def _make_progress_callback(notify: ProgressCallback) -> Callable[[Model, Progress], None]:
-    return lambda model, now: notify(f"{describe_sizes(model)}: {now.states:,} states, depth {now.depth}")
-
-
 def check_setup(chosen: Setup, notify: ProgressCallback) -> SearchResult:
     """Model check the spec.
 
@@ -183,12 +180,12 @@ def _find_goal(chosen: Setup, task: Task, notify: ProgressCallback) -> SearchRes
 
 def _search_for_goal(model: Model, options: Options, notify: ProgressCallback) -> tuple[Trace | None, str]:
     """Return the shortest run to the goal, or the reason why there is none. Failing steps do not stop the search."""
-    engine = prepare_engine(model, replace(options.choice, reduced_after=None), run=RUN)
+    engine = prepare_engine(model, replace(options, choice=replace(options.choice, reduced_after=None)))
     limits = replace(options.limits, memory_bytes=get_default_memory_limit())
     seen = 0
     for stop in (True, False):
         with engine.search(replace(limits, stop_at_violation=stop)) as search:
-            outcome = search.run(lambda now: _make_progress_callback(notify)(model, now))
+            outcome = search.run(watch_search(RunContext(report=notify).labelled(describe_sizes(model))))
             seen = outcome.states
             hit = next((hit for hit in outcome.hits if hit.checked.name == GOAL), None)
             if hit is not None:

@@ -17,8 +17,8 @@ from oneleader.modelcheck.analysis.reductions import (
     compute_reductions,
 )
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.engines import Choice
 from oneleader.modelcheck.search.models import build_model, build_models
+from oneleader.modelcheck.search.options import Choice
 from oneleader.modelcheck.semantics.model import Model, Name, Packet
 from oneleader.spec.overrides import check_from
 from oneleader.spec.source import Source

@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness import check as liveness
 from oneleader.modelcheck.liveness import leads_to
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

@@ -8,7 +8,7 @@ from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness.leads_to import check_leads_to
 from oneleader.modelcheck.liveness.results import Reason
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

@@ -8,7 +8,7 @@ from oneleader.modelcheck.liveness.phases import Phase
 from oneleader.modelcheck.liveness.replay import confirm_violation
 from oneleader.modelcheck.liveness.survivors import list_crash_groups, list_quorum_complements
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.modelcheck.traces.trace import is_behaviour

@@ -25,7 +25,7 @@ from oneleader.modelcheck.native.emit import ModelSource, emit
 from oneleader.modelcheck.native.emit_context import Goals
 from oneleader.modelcheck.native.shard import add_sharding
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.engines import Choice, prepare_engine
+from oneleader.modelcheck.search.engines import prepare_engine
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_faults, parse_network
@@ -291,7 +291,7 @@ def test_bundled_compiler_runs_without_its_sanitizer(monkeypatch):
 def test_missing_configured_compiler_is_reported(setting, program, monkeypatch):
     monkeypatch.setenv("ONELEADER_CC", setting)
     said = f"ONELEADER_CC is set to `{program}`, but that program was not found"
-    (remark,) = prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Choice()).remarks
+    (remark,) = prepare_engine(model(ORACLE, "3 nodes, term <= 1"), Options()).remarks
     assert remark.startswith(f"using the slower Python engine: {said}. By default it skips ")
     assert "set ONELEADER_CC to a working C compiler" in remark
     assert "[compiler]" in remark

@@ -12,7 +12,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.engine import NativeSearch
 from oneleader.modelcheck.search.adaptive_por import ABANDONED_REMARK, ReducingSearch
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.engines import Choice
+from oneleader.modelcheck.search.options import Choice
 from oneleader.modelcheck.search.verdict import Answer, Result
 from oneleader.modelcheck.traces.trace import is_behaviour
 from tests.compiler import needs_compiler

@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.search import blocking_bounds
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 

@@ -7,7 +7,7 @@ import pytest
 from oneleader.modelcheck.analysis.dead_messages import observes_network
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.engines import Choice, prepare_engine
+from oneleader.modelcheck.search.engines import prepare_engine
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
@@ -21,4 +21,4 @@ def test_only_selected_properties_disable_dead_message_reduction() -> None:
     looking = next(one.name for one in protocol.properties if observes_network((one,)))
     for name, are_forgotten in (("one_leader_per_token", True), (looking, False)):
         (model,) = build_models(protocol, protocol.checks[0], Options(only=frozenset({name})))
-        assert (DEAD_MESSAGES in prepare_engine(model, Choice()).reductions) == are_forgotten
+        assert (DEAD_MESSAGES in prepare_engine(model, Options()).reductions) == are_forgotten

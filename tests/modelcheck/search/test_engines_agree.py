@@ -8,7 +8,8 @@ from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.analysis.reductions import ALL
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind, EngineUnavailableError
+from oneleader.modelcheck.search.engines import EngineUnavailableError
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

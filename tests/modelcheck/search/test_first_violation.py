@@ -7,8 +7,8 @@ import shutil
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, explore
-from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 

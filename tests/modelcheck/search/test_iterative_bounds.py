@@ -1,8 +1,8 @@
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

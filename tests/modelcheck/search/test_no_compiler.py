@@ -9,7 +9,7 @@ from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native import build
 from oneleader.modelcheck.search import no_compiler
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, PythonLimit, Result
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

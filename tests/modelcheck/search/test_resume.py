@@ -7,7 +7,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import open_result_cache
 from oneleader.modelcheck.search import checks
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from oneleader.modelcheck.search.checks import Options, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer, Verdict
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.source import Source

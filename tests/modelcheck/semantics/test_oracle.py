@@ -10,7 +10,7 @@ from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, compute_redu
 from oneleader.modelcheck.base.outcome import Limits, Outcome
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
 from oneleader.modelcheck.search.checks import Options, explore, run_check
-from oneleader.modelcheck.search.engines import Choice, EngineKind
+from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from
