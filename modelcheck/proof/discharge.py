@@ -19,7 +19,12 @@ from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
 from oneleader.modelcheck.proof.encode.obligations import AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import describe_sizes
-from oneleader.modelcheck.proof.size_problem import SizeProblem, SizeProof, describe_unsupported
+from oneleader.modelcheck.proof.size_problem import (
+    SizeProblem,
+    SizeProof,
+    describe_disjoint_quorums,
+    describe_unsupported,
+)
 from oneleader.modelcheck.proof.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
 from oneleader.modelcheck.proof.solver_queue import SolverQueue
 from oneleader.modelcheck.proof.solvers import open_z3_pool
@@ -90,11 +95,11 @@ def discharge(
             proofs[None] = retry_any_size(queue, covered, proofs)
             run.report(_describe_progress(covered[0], proofs[None]))
     for size_problem in size_problems:
-        if refusals[size_problem.size]:
-            run.report(f"{describe_sizes(size_problem.setting)}: {refusals[size_problem.size]}")
-            proofs[size_problem.size] = SizeProof(
-                size_problem.size, describe_sizes(size_problem.setting), (), refusals[size_problem.size]
-            )
+        if refusal := refusals[size_problem.size]:
+            description = describe_sizes(size_problem.setting)
+            run.report(f"{description}: {refusal}")
+            is_unsupported = not describe_disjoint_quorums(size_problem.setting)
+            proofs[size_problem.size] = SizeProof(size_problem.size, description, (), refusal, {}, is_unsupported)
     return tuple(proofs[size] for size in settings)
 
 

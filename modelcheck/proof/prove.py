@@ -128,8 +128,10 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
     violations: list[ProofFailure] = []
 
     def is_refuted(limited: RunContext) -> bool:
-        unattempted, seconds = make_unattempted_proof(protocol, options), counterexamples.PREFLIGHT_CHECK_SECONDS
-        violations.extend(filter(None, [counterexamples.explore_larger_checks(unattempted, options, seconds, limited)]))
+        unattempted = make_unattempted_proof(protocol, options)
+        seconds = counterexamples.PREFLIGHT_CHECK_SECONDS
+        if violation := counterexamples.explore_larger_checks(unattempted, options, seconds, limited):
+            violations.append(violation)
         return bool(violations)
 
     require_solvers()

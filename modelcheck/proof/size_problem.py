@@ -21,8 +21,6 @@ from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_di
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
 
-NOT_COVERED = "not covered"
-
 
 @immutable
 class ObligationFile:
@@ -76,15 +74,12 @@ class SizeProof:
     answers: tuple[ObligationResult, ...]
     refused: str = ""
     uses: Mapping[str, Uses] = field(default_factory=dict)
+    is_unsupported: bool = False
+    """Whether the size was refused because the encoding does not support the spec."""
 
     @property
     def proved(self) -> bool:
         return not self.refused and bool(self.answers) and all(result.shown for result in self.answers)
-
-    @property
-    def is_unsupported(self) -> bool:
-        """Whether the size was refused because the encoding does not support the spec."""
-        return self.refused.startswith(NOT_COVERED)
 
 
 def build_size_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
@@ -199,4 +194,4 @@ def describe_unsupported(problem: UnprovableError, protocol: Protocol) -> str:
         span = claim.expression.span
         if claim.kind is PropertyKind.INVARIANT and 0 < span.line <= problem.span.line <= span.end_line:
             place = f" (invariant {claim.name})"
-    return f"{NOT_COVERED}: {problem.reason}{place}"
+    return f"not covered: {problem.reason}{place}"

@@ -37,9 +37,10 @@ def progress_line(is_requested: bool | None) -> Iterator[Callable[[str], None]]:
         status.describe("")
 
 
-def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
-    """Rate-limit `tell` to keep logs readable. A line similar to the previous one is passed on only after a delay."""
-    last_topic, last_time = "", 0.0
+def throttle(show: Callable[[str], None], clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
+    """Rate-limit `show` to keep logs readable. A line similar to the previous one is passed on only after a delay."""
+    last_topic = ""
+    last_time = 0.0
 
     def throttled(line: str) -> None:
         nonlocal last_topic, last_time
@@ -47,7 +48,7 @@ def throttle(tell: Callable[[str], None], clock: Callable[[], float] = time.mono
         if topic != last_topic or clock() >= last_time + SECONDS:
             last_topic = topic
             last_time = clock()
-            tell(line)
+            show(line)
 
     return throttled
 
