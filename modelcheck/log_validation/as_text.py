@@ -40,7 +40,9 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
     nodes = _count(len(verdict.nodes), "node")
     progress = f"{verdict.explained_events:,} of {_count(verdict.events, 'event')} explained"
     if verdict.explanation is not None:
-        yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}"
+        missing = sum(gap.steps for gap in verdict.explanation.gaps)
+        caveat = f", assuming {_count(missing, 'step')} that the logs do not cover" if missing else ""
+        yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
