@@ -76,7 +76,8 @@ class ReplayedStep(NamedTuple):
 class Progress:
     """The replay position of one process.
 
-    `run` and `at` identify the next line. Before a run's first line, `state` is the final state of the previous run.
+    `run` and `next_step` identify the next line. Before the first line of a run, `state` is the final state of the
+    previous run.
     """
 
     history: History
@@ -85,9 +86,9 @@ class Progress:
     index: int
     state: int
     run: int = 0
-    at: int = 0
+    next_step: int = 0
     next_letter: int = 0
-    highest: int | None = None
+    highest_token: int | None = None
     """The highest token that the process has led with."""
     last_from: dict[Address, tuple[int, int]] = field(default_factory=dict)
     """For each sender on a FIFO network, the link position of the last received message and the run that received
@@ -95,17 +96,22 @@ class Progress:
     """
     restart: StepKind | None = None
     """The fault that the process is restarting from in this run."""
-    began: bool = False
-    settled: bool = False
+    has_started: bool = False
+    is_run_closed: bool = False
     """Whether it has been decided if an unrecorded step follows this run's last line."""
 
     @property
     def current(self) -> Run:
         return self.history.runs[self.run]
 
+    def start_next_run(self) -> None:
+        self.run += 1
+        self.next_step = 0
+        self.is_run_closed = False
+
     def place(self) -> Location:
         """Return the location of the next line."""
-        return Location(self.history.file, self.current.line_of(self.at))
+        return Location(self.history.file, self.current.line_of(self.next_step))
 
 
 @immutable
@@ -113,7 +119,7 @@ class Receipt:
     """The receipt of a message that no recorded step sends."""
 
     number: int
-    by: int
+    receiver: int
     message: bytes
     place: Location
 
@@ -133,7 +139,7 @@ class ClusterReplay:
     """The number of messages sent on each link."""
     led: dict[int, Name] = field(default_factory=dict)
     taken: list[ReplayedStep] = field(default_factory=list)
-    unsent: dict[tuple[int, int], list[Receipt]] = field(default_factory=dict)
+    unmatched_receipts: dict[tuple[int, int], list[Receipt]] = field(default_factory=dict)
     """For each process and run, the received messages that only an unrecorded last step could have sent."""
     waiting: dict[tuple[Address, int], int] = field(default_factory=dict)
     """The process that is blocked on each message that has not been sent yet."""
@@ -170,44 +176,44 @@ def start_replay(
 ) -> ClusterReplay:
     """Create the initial replay state, reusing the step caches of an `earlier` one with the same protocol and sizes."""
     if earlier is not None:
-        model, names = earlier.model, earlier.names
         processes = []
-        for history, known in zip(traces.histories, earlier.processes, strict=True):
-            local = known.local
-            processes.append(Progress(history, local, known.address, known.index, local.get_initial_state()))
-        return ClusterReplay(model, processes, names, earlier.by_address, outside=earlier.outside)
+        for history, previous in zip(traces.histories, earlier.processes, strict=True):
+            local = previous.local
+            processes.append(Progress(history, local, previous.address, previous.index, local.get_initial_state()))
+        return ClusterReplay(earlier.model, processes, earlier.names, earlier.by_address, outside=earlier.outside)
     model = build_cluster_model(protocol, traces.sizes, traces.founders)
     names = map_addresses(model)
     states = {kind.name: StateTable() for kind in protocol.kinds}
     processes = []
     for index, history in enumerate(traces.histories):
-        of = history.process.kind
-        local = LocalSteps(model, history.process, states[of], names, traces.changes.get(of))
+        kind_name = history.process.kind
+        local = LocalSteps(model, history.process, states[kind_name], names, traces.changes.get(kind_name))
         processes.append(
             Progress(history, local, (history.process.kind, history.process.number), index, local.get_initial_state())
         )
-    by_address = {one.address: one.index for one in processes}
+    by_address = {progress.address: progress.index for progress in processes}
     return ClusterReplay(model, processes, names, by_address, outside=outside)
 
 
 # Steps ---------------------------------------------------------------------------------------------------------------
 
 
-def advance(replay: ClusterReplay, progress: Progress, awake: deque[int]) -> None:
+def advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> None:
     """Replay a process until its run ends or it needs a message that has not been sent yet.
 
-    Processes that its messages unblock are appended to `awake`.
+    Processes that its messages unblock are appended to `ready`.
 
     Raises:
         StepNotAllowedError: The model does not allow a step.
         InvalidTraceError: A line refers to something that the protocol does not have.
     """
     run = progress.current
-    steps, header, local, letters = run.steps, run.header, progress.local, replay.letters
+    steps = run.steps
+    local = progress.local
     letter: SentMessage | None
     try:
-        while progress.at < len(steps):
-            at = progress.at
+        while progress.next_step < len(steps):
+            at = progress.next_step
             line = steps[at]
             if line.step != at + 1:
                 raise StepNotAllowedError(
@@ -216,7 +222,7 @@ def advance(replay: ClusterReplay, progress: Progress, awake: deque[int]) -> Non
             sender = line.sender
             if sender is None or line.letter is None or sender[0] in replay.outside:
                 letter = None
-            elif (letter := letters.get((sender, line.letter))) is None:
+            elif (letter := replay.letters.get((sender, line.letter))) is None:
                 replay.waiting[sender, line.letter] = progress.index
                 return
             event = _begin_run(progress, line) if at == 0 else parse_event(line, False)
@@ -229,9 +235,9 @@ def advance(replay: ClusterReplay, progress: Progress, awake: deque[int]) -> Non
             if local.intern_recorded_state(bytes(line.state)) != expected.after:
                 raise StepNotAllowedError(progress.index, "the step leads to a different state", expected)
             if line.sent or expected.sent:
-                _check_sends(replay, progress, line, expected, awake)
-            take(replay, progress, before, expected, header + 1 + at, letter)
-            progress.at = at + 1
+                _check_sends(replay, progress, line, expected, ready)
+            take(replay, progress, before, expected, run.header + 1 + at, letter)
+            progress.next_step = at + 1
     except InvalidValueError as error:
         place = progress.place()
         raise InvalidTraceError(place.file, place.line, str(error)) from None
@@ -242,7 +248,7 @@ def _begin_run(progress: Progress, line: Line) -> Event:
     if line.event != "start" or line.letter is None or line.sender is not None:
         raise StepNotAllowedError(progress.index, "a run must begin with a `start` event")
     progress.next_letter = line.letter
-    possible = list(progress.local.iter_first_steps(progress.state, progress.began))
+    possible = list(progress.local.iter_first_steps(progress.state, progress.has_started))
     if not possible:
         raise StepNotAllowedError(progress.index, "the process restarts, but the spec's faults do not allow that")
     if (recorded_event := parse_event(line, True)) != START:
@@ -292,24 +298,24 @@ def _check_delivery(replay: ClusterReplay, progress: Progress, line: Line, lette
 
 
 def _check_sends(
-    replay: ClusterReplay, progress: Progress, line: Line, expected: ExpectedResult, awake: deque[int]
+    replay: ClusterReplay, progress: Progress, line: Line, expected: ExpectedResult, ready: deque[int]
 ) -> None:
     sent = tuple([(kind, number, bytes(raw)) for kind, number, _, raw in line.sent])
     if sent != expected.as_sent:
-        wanted = expected.sent
+        expected_packets = expected.sent
         # With dynamic membership, nothing is sent to a member whose address is not known yet.
         if replay.model.network.loss and find_founder_variables(replay.model.protocol):
             reached = {(kind, number) for kind, number, _ in sent}
-            wanted = tuple(progress for progress in wanted if tuple(progress.receiver) in reached)
+            expected_packets = tuple(packet for packet in expected_packets if tuple(packet.receiver) in reached)
         if not sent and progress.current.of_earlier_version and replay.model.sizes == (1,):
             return  # Earlier versions of the built-in elections did not answer themselves in a cluster of one.
-        if len(sent) != len(wanted):
+        if len(sent) != len(expected_packets):
             raise StepNotAllowedError(
                 progress.index,
                 f"the spec sends {len(expected.sent)} messages in this step, but {len(sent)} were recorded",
                 expected,
             )
-        for packet, (kind, number, raw) in zip(wanted, sent, strict=True):
+        for packet, (kind, number, raw) in zip(expected_packets, sent, strict=True):
             receiver = replay.names.get((kind, number))
             if (
                 receiver != packet.receiver
@@ -317,15 +323,15 @@ def _check_sends(
             ):
                 raise StepNotAllowedError(progress.index, "the spec sends different messages in this step", expected)
         expected.as_sent = sent
-    for one_sent, recorded in zip(sent, line.sent, strict=True):
+    for message, recorded in zip(sent, line.sent, strict=True):
         if recorded[2] != progress.next_letter:
             raise StepNotAllowedError(
                 progress.index, f"expected message number {progress.next_letter}, got {recorded[2]}"
             )
-        record_send(replay, progress, one_sent, awake)
+        record_send(replay, progress, message, ready)
 
 
-def record_send(replay: ClusterReplay, progress: Progress, sent: Sent, awake: deque[int]) -> None:
+def record_send(replay: ClusterReplay, progress: Progress, sent: Sent, ready: deque[int]) -> None:
     """Record the next message of a process as sent, and wake the receiver if it is waiting."""
     kind, number, message = sent
     receiver = kind, number
@@ -338,7 +344,7 @@ def record_send(replay: ClusterReplay, progress: Progress, sent: Sent, awake: de
         raise StepNotAllowedError(progress.index, f"message {progress.next_letter} was already sent")
     replay.letters[key] = SentMessage(receiver, message, len(replay.taken), position)
     if replay.waiting and (waits := replay.waiting.pop(key, None)) is not None:
-        awake.append(waits)
+        ready.append(waits)
     progress.next_letter += 1
 
 
@@ -355,21 +361,21 @@ def take(
     Raises TokenConflictError if that violates a token property.
     """
     taken = ReplayedStep(progress.index, before, expected.after, expected, place, letter, progress.restart)
-    if expected.token is not None and expected.token != progress.highest:
+    if expected.token is not None and expected.token != progress.highest_token:
         if (error := find_token_conflict(replay, progress, expected.token)) is not None:
             raise TokenConflictError(*error, taken)
         replay.led[expected.token] = progress.history.process
-        progress.highest = expected.token
+        progress.highest_token = expected.token
     progress.restart = None
     replay.taken.append(taken)
     progress.state = expected.after
-    progress.began = True
+    progress.has_started = True
 
 
 def find_token_conflict(replay: ClusterReplay, progress: Progress, token: int) -> tuple[str, str] | None:
     """Return the property that leading with `token` would violate, and the reason, or None."""
     if (other := replay.led.get(token, progress.history.process)) != progress.history.process:
         return ONE_LEADER_PER_TOKEN, f"{other} also led with token {token}"
-    if progress.highest is not None and token < progress.highest:
-        return TOKEN_NEVER_GOES_BACKWARDS, f"it led earlier with token {progress.highest}"
+    if progress.highest_token is not None and token < progress.highest_token:
+        return TOKEN_NEVER_GOES_BACKWARDS, f"it led earlier with token {progress.highest_token}"
     return None

@@ -165,18 +165,18 @@ class LocalSteps:
             results.append((StepKind.DISK_LOSS, self.get_initial_state()))
         return results
 
-    def iter_first_steps(self, state: int, began: bool) -> Iterator[FirstStep]:
-        """Yield the ways in which a run can begin after one that ended in `state`, or the first run if not `began`."""
-        for restart, left in self.list_restarts(state) if began else [(None, state)]:
+    def iter_first_steps(self, state: int, has_started: bool) -> Iterator[FirstStep]:
+        """Yield the ways in which a run can begin: after one that ended in `state`, or as the first run."""
+        for restart, left in self.list_restarts(state) if has_started else [(None, state)]:
             yield FirstStep(restart, left, START)
         if self.change is None:
             return
         change = self.change, b"[]"
-        if not began and isinstance(started := self.evaluate_event(state, START), ExpectedResult):
+        if not has_started and isinstance(started := self.evaluate_event(state, START), ExpectedResult):
             state = started.after
         yield FirstStep(None, state, change)
         # Stored state is migrated when it is opened, so a node that dies then and switches back records no line for it.
-        if began and isinstance(there := self.evaluate_event(state, change), ExpectedResult):
+        if has_started and isinstance(there := self.evaluate_event(state, change), ExpectedResult):
             yield FirstStep(None, there.after, change)
 
     def iter_local_steps(self, before: int) -> Iterator[ExpectedResult]:

@@ -55,22 +55,22 @@ class Refusal:
 
 def explain_rejection(replay: ClusterReplay, problem: StepNotAllowedError) -> Refusal:
     """Build the full explanation of a rejected step."""
-    one = replay.processes[problem.process]
-    place = problem.place or one.place()
-    line = next(s for at, s in enumerate(one.current.steps) if one.current.line_of(at) == place.line)
-    trace, places = _find_causal_past(replay, one, line)
+    progress = replay.processes[problem.process]
+    place = problem.place or progress.place()
+    line = next(s for at, s in enumerate(progress.current.steps) if progress.current.line_of(at) == place.line)
+    trace, places = _find_causal_past(replay, progress, line)
     try:
-        recorded = _describe_recorded(replay, one, line)
+        recorded = _describe_recorded(replay, progress, line)
     except InvalidValueError as wrong:
         raise InvalidTraceError(place.file, place.line, str(wrong)) from None
-    given = "" if problem.expected is None else _describe_step(replay, one, problem.expected)
+    given = "" if problem.expected is None else _describe_step(replay, progress, problem.expected)
     return Refusal(
         place,
-        one.history.process,
+        progress.history.process,
         problem.reason,
         recorded,
         given,
-        tuple(_list_enabled(replay, one)),
+        tuple(_list_enabled(replay, progress)),
         places,
         trace,
     )
@@ -127,10 +127,10 @@ def _result(
 
 def _list_enabled(replay: ClusterReplay, progress: Progress) -> Iterator[str]:
     """Describe the steps that the process could have taken instead."""
-    if progress.at == 0:
+    if progress.next_step == 0:
         starts = (
             progress.local.evaluate_event(state, event)
-            for _, state, event in progress.local.iter_first_steps(progress.state, progress.began)
+            for _, state, event in progress.local.iter_first_steps(progress.state, progress.has_started)
         )
         yield from (
             _describe_step(replay, progress, expected) for expected in starts if isinstance(expected, ExpectedResult)
@@ -164,16 +164,18 @@ def _shrink_model(replay: ClusterReplay) -> Model:
     maps = any(isinstance(variable.type, MapType) for kind in model.protocol.kinds for variable in kind.variables)
     if not replay.outside or maps:  # A map has an entry for every possible process, so the sizes cannot change.
         return model
-    there = [one.history.process for one in replay.processes]
+    there = [progress.history.process for progress in replay.processes]
     sizes = (
         max((name.number + 1 for name in there if name.kind == kind.name), default=1) for kind in model.protocol.kinds
     )
     return replace(model, sizes=tuple(map(min, sizes, model.sizes)))
 
 
-def _find_causal_past(replay: ClusterReplay, one: Progress, line: Line) -> tuple[Trace, tuple[Location | None, ...]]:
+def _find_causal_past(
+    replay: ClusterReplay, progress: Progress, line: Line
+) -> tuple[Trace, tuple[Location | None, ...]]:
     """Return the last steps that causally precede the rejected one, as a trace and their locations."""
-    frontier = {one.index: len(replay.taken)}
+    frontier = {progress.index: len(replay.taken)}
     letter = None if line.sender is None else replay.letters.get((line.sender, line.letter or 0))
     if letter is not None and line.sender is not None:
         _add_dependency(frontier, replay.by_address[line.sender], letter)

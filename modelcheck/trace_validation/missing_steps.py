@@ -35,11 +35,11 @@ from oneleader.modelcheck.trace_validation.trace_file import (
 from oneleader.spec.founders import find_founder_variables
 
 
-def gather_unsent(replay: ClusterReplay) -> None:
+def collect_unmatched_receipts(replay: ClusterReplay) -> None:
     """Find the received messages that no line sends, and assign each to the run whose unrecorded step may have."""
-    begins: dict[Address, list[tuple[int, int, int]]] = {}
+    first_letters: dict[Address, list[tuple[int, int, int]]] = {}
     for progress in replay.processes:
-        begins[progress.address] = sorted(
+        first_letters[progress.address] = sorted(
             (run.first_letter, run.next_letter or 0, number)
             for number, run in enumerate(progress.history.runs)
             if run.first_letter is not None
@@ -51,7 +51,7 @@ def gather_unsent(replay: ClusterReplay) -> None:
                     continue
                 if line.sender[0] in replay.outside and line.sender in replay.names:
                     continue
-                runs = begins.get(line.sender)
+                runs = first_letters.get(line.sender)
                 if runs is None:
                     place = Location(progress.history.file, run.line_of(at))
                     name = Name(*line.sender)
@@ -68,7 +68,7 @@ def gather_unsent(replay: ClusterReplay) -> None:
                     line.letter, progress.index, bytes(line.message), Location(progress.history.file, run.line_of(at))
                 )
                 for number in _find_sending_runs(replay.processes[sender].history, line.letter, runs, position):
-                    replay.unsent.setdefault((sender, number), []).append(receipt)
+                    replay.unmatched_receipts.setdefault((sender, number), []).append(receipt)
 
 
 MESSAGE_NUMBER_LIMIT = 1 << 64
@@ -90,20 +90,20 @@ def _find_sending_runs(history: History, letter: int, runs: list[tuple[int, int,
 
 def needs_unrecorded_step(replay: ClusterReplay, progress: Progress) -> bool:
     """Return whether the end of the current run can be explained only by an unrecorded step."""
-    return (progress.index, progress.run) in replay.unsent or not is_consistent_restart(
-        progress, progress.state, progress.run, progress.began
+    return (progress.index, progress.run) in replay.unmatched_receipts or not is_consistent_restart(
+        progress, progress.state, progress.run, progress.has_started
     )
 
 
-def is_consistent_restart(progress: Progress, state: int, run: int, began: bool) -> bool:
+def is_consistent_restart(progress: Progress, state: int, run: int, has_started: bool) -> bool:
     """Return whether the next run's recorded start is consistent with this run ending in `state`."""
     later = run + 1
     if later == len(progress.history.runs):
         return True
     steps = progress.history.runs[later].steps
-    after = [found.after for _, found in _iter_starts(progress, state, began)]
+    after = [start.after for _, start in _iter_starts(progress, state, has_started)]
     if not steps:  # The run may have ended before it did anything, or before its start was recorded.
-        return is_consistent_restart(progress, state, later, began) or any(
+        return is_consistent_restart(progress, state, later, has_started) or any(
             is_consistent_restart(progress, each, later, True) for each in after
         )
     try:
@@ -113,45 +113,45 @@ def is_consistent_restart(progress: Progress, state: int, run: int, began: bool)
     return not after or recorded in after
 
 
-def _iter_starts(progress: Progress, state: int, began: bool) -> Iterator[tuple[StepKind | None, ExpectedResult]]:
+def _iter_starts(progress: Progress, state: int, has_started: bool) -> Iterator[tuple[StepKind | None, ExpectedResult]]:
     """Yield the possible first steps of a run that follows one ending in `state`."""
-    for restart, from_state, event in progress.local.iter_first_steps(state, began):
+    for restart, from_state, event in progress.local.iter_first_steps(state, has_started):
         if isinstance(expected := progress.local.evaluate_event(from_state, event), ExpectedResult):
             yield restart, expected
 
 
-def make_up(replay: ClusterReplay, progress: Progress, awake: deque[int]) -> bool:
+def infer_missing_step(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> bool:
     """Infer and replay an unrecorded step that explains the evidence. Return whether there is one."""
-    receipts = replay.unsent.get((progress.index, progress.run), [])
-    fitting: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
-    to_some = bool(replay.model.network.loss and find_founder_variables(replay.model.protocol))
+    receipts = replay.unmatched_receipts.get((progress.index, progress.run), [])
+    candidates: list[tuple[ExpectedResult, int, StepKind | None, tuple[Address, int] | None]] = []
+    may_skip_receivers = bool(replay.model.network.loss and find_founder_variables(replay.model.protocol))
     for restart, expected, key in _iter_candidates(replay, progress):
-        first = (_match_partial_sends if to_some else _first_letter)(replay, progress, expected, receipts)
+        first = (_match_partial_sends if may_skip_receivers else _first_letter)(replay, progress, expected, receipts)
         if first is not None and is_consistent_restart(progress, expected.after, progress.run, True):
-            fitting.append((expected, first, restart, key))
+            candidates.append((expected, first, restart, key))
             if expected.token is None or find_token_conflict(replay, progress, expected.token) is None:
-                fitting = fitting[-1:]
+                candidates = candidates[-1:]
                 break
-    if not fitting:
+    if not candidates:
         return False
-    expected, progress.next_letter, progress.restart, key = fitting[0]
+    expected, progress.next_letter, progress.restart, key = candidates[0]
     letter = None if key is None else replay.letters[key]
     if key is not None and letter is not None:
         replay.received.add(key)
         progress.last_from[key[0]] = letter.position, progress.run
     by_number = {receipt.number: receipt for receipt in receipts}
-    if to_some:
+    if may_skip_receivers:
         for progress.next_letter, receipt in sorted(by_number.items()):
-            record_send(replay, progress, (*replay.processes[receipt.by].address, receipt.message), awake)
-    reached = {replay.processes[receipt.by].history.process for receipt in receipts if to_some}
+            record_send(replay, progress, (*replay.processes[receipt.receiver].address, receipt.message), ready)
+    reached = {replay.processes[receipt.receiver].history.process for receipt in receipts if may_skip_receivers}
     for packet in (packet for packet in expected.sent if packet.receiver not in reached):
         known = by_number.get(progress.next_letter)
         text = known.message if known is not None else msgspec.json.encode([packet.message, *packet.arguments])
-        record_send(replay, progress, (packet.receiver.kind, packet.receiver.number, text), awake)
+        record_send(replay, progress, (packet.receiver.kind, packet.receiver.number, text), ready)
     replay.lost.append((_last_line(progress), len(replay.taken)))
     take(replay, progress, progress.state, expected, None, letter)
-    replay.unsent.pop((progress.index, progress.run), None)
-    progress.settled = True
+    replay.unmatched_receipts.pop((progress.index, progress.run), None)
+    progress.is_run_closed = True
     return True
 
 
@@ -166,11 +166,12 @@ def _first_letter(
     known = progress.current.next_letter
     if known is None:
         lowest = min((receipt.number for receipt in receipts), default=0)
-        begins = [lowest - before for before in range(len(expected.sent) or 1)]
+        first_letters = [lowest - before for before in range(len(expected.sent) or 1)]
     else:
-        begins = [known]
+        first_letters = [known]
     return next(
-        (first for first in begins if all(_is_sent(replay, progress, expected, first, r) for r in receipts)), None
+        (first for first in first_letters if all(_is_sent(replay, progress, expected, first, r) for r in receipts)),
+        None,
     )
 
 
@@ -186,18 +187,18 @@ def _match_partial_sends(
     at, last = -1, first - 1
     for receipt in sorted(set(receipts), key=lambda receipt: receipt.number):
         later = range(at + receipt.number - last, len(expected.sent))
-        found = next(
+        position = next(
             (there for there in later if _is_sent(replay, progress, expected, receipt.number - there, receipt)), None
         )
-        if found is None or receipt.number < first or (receipt.number == last and found != at):
+        if position is None or receipt.number < first or (receipt.number == last and position != at):
             return None
-        at, last = found, receipt.number
+        at, last = position, receipt.number
     return first
 
 
 def _is_sent(replay: ClusterReplay, progress: Progress, expected: ExpectedResult, first: int, receipt: Receipt) -> bool:
     at = receipt.number - first
-    receiver = replay.processes[receipt.by].history.process
+    receiver = replay.processes[receipt.receiver].history.process
     try:
         packet = parse_packet(replay.model, progress.history.process, receiver, receipt.message)
     except InvalidValueError:
@@ -214,7 +215,8 @@ def _iter_candidates(
     """
     if not progress.current.steps:
         yield from (
-            (restart, expected, None) for restart, expected in _iter_starts(progress, progress.state, progress.began)
+            (restart, expected, None)
+            for restart, expected in _iter_starts(progress, progress.state, progress.has_started)
         )
         return
     yield from ((None, expected, None) for expected in progress.local.iter_local_steps(progress.state))

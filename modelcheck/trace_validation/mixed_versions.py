@@ -35,12 +35,12 @@ from oneleader.spec.types import Value
 class Side:
     """One of the two versions.
 
-    `own` is the model of this spec alone, and `whole` is that of the mixed cluster. In the latter, `runs` is the
+    `own` is the model of this spec alone, and `mixed` is that of the mixed cluster. In the latter, `runs` is the
     variable and value that select this version, and `renaming` gives its names.
     """
 
     own: Model
-    whole: Model
+    mixed: Model
     runs: tuple[str, str]
     renaming: Renaming
     states: dict[tuple[Name, bytes], msgspec.Raw] = field(default_factory=dict)
@@ -50,23 +50,23 @@ class Side:
         key = name, bytes(line.state)
         if key not in self.states:
             self.states[key] = self._translate_state(*key)
-        by = self.renaming
+        renaming = self.renaming
         line = msgspec.structs.replace(line, state=self.states[key])
         if line.event == "timeout" and line.name:
-            line.name = by.timers.get(line.name, line.name)
+            line.name = renaming.timers.get(line.name, line.name)
         elif line.sender is None and line.step != 1:
-            line.event = by.requests.get(line.event, line.event)
-        if by.values:
+            line.event = renaming.requests.get(line.event, line.event)
+        if renaming.values:
             line.arguments = self._rename_values(line.arguments, 0)
             line.message = self._rename_values(line.message, 1)
             line.sent = tuple((*item[:3], self._rename_values(item[3], 1)) for item in line.sent)
         return line
 
     def _translate_state(self, name: Name, raw: bytes) -> msgspec.Raw:
-        own, whole = self.own.kinds[name.kind], self.whole.kinds[name.kind]
+        own, mixed = self.own.kinds[name.kind], self.mixed.kinds[name.kind]
         held = parse_state(self.own, name.kind, raw)
-        at_first = process_at_first(self.whole, name)
-        values = {item.name: _to_json(value, {}) for item, value in zip(whole.variables, at_first.values, strict=True)}
+        at_first = process_at_first(self.mixed, name)
+        values = {item.name: _to_json(value, {}) for item, value in zip(mixed.variables, at_first.values, strict=True)}
         for variable, value in zip(own.variables, held.values, strict=True):
             values[self._rename_variable(variable)] = _to_json(value, self.renaming.values)
         if self.runs[0] in values:  # The variable is absent if both specs are the same for this process type.
@@ -76,8 +76,8 @@ class Side:
         return msgspec.Raw(msgspec.json.encode(values))
 
     def _rename_variable(self, variable: Variable) -> str:
-        whole = variable.name if variable.part is None else variable.part.of
-        return self.renaming.values.get(whole, whole) + variable.name.removeprefix(whole)
+        declared = variable.name if variable.part is None else variable.part.of
+        return self.renaming.values.get(declared, declared) + variable.name.removeprefix(declared)
 
     def _rename_values(self, raw: msgspec.Raw, first: int) -> msgspec.Raw:
         """Rename the enumeration values in a JSON list, starting at index `first`."""
@@ -97,11 +97,11 @@ def build_sides(cluster: MixedCluster, sizes: tuple[int, ...], founders: frozens
     """Return the old and the new version. `sizes` follows the order of the new spec's process types."""
     succession, names = cluster.succession, cluster.names
     by_kind = {kind.name: size for kind, size in zip(succession.new.kinds, sizes, strict=True)}
-    whole = build_cluster_model(cluster.protocol, sizes, founders)
+    mixed = build_cluster_model(cluster.protocol, sizes, founders)
     old = build_cluster_model(succession.old, tuple(by_kind[kind.name] for kind in succession.old.kinds), founders)
     return (
-        Side(old, whole, (names.runs, names.old), cluster.renaming),
-        Side(build_cluster_model(succession.new, sizes, founders), whole, (names.runs, names.new), Renaming()),
+        Side(old, mixed, (names.runs, names.old), cluster.renaming),
+        Side(build_cluster_model(succession.new, sizes, founders), mixed, (names.runs, names.new), Renaming()),
     )
 
 
@@ -112,7 +112,7 @@ def map_switch_actions(cluster: MixedCluster) -> dict[str, str]:
     return {kind: name_switch_action(kind, several=len(kinds) > 1) for kind in changing}
 
 
-def as_one(cluster: MixedCluster, traces: Traces) -> Traces:
+def merge_versions(cluster: MixedCluster, traces: Traces) -> Traces:
     """Translate traces recorded with either spec to the mixed-cluster spec. Raises InvalidTraceError."""
     old, new = build_sides(cluster, traces.sizes, traces.founders)
 

@@ -30,7 +30,7 @@ from oneleader.modelcheck.trace_validation.causal_order import (
     advance,
     start_replay,
 )
-from oneleader.modelcheck.trace_validation.missing_steps import make_up, needs_unrecorded_step
+from oneleader.modelcheck.trace_validation.missing_steps import infer_missing_step, needs_unrecorded_step
 from oneleader.modelcheck.trace_validation.mixed_versions import Side
 from oneleader.modelcheck.trace_validation.trace_file import Address, History, Run, Traces, line_from, parse_packet
 from oneleader.spec import protocol as ir
@@ -52,10 +52,10 @@ class ProcessStep(NamedTuple):
 class PropertyViolatedError(Exception):
     """The model allows all steps, but the last one violates a property."""
 
-    def __init__(self, item: CheckedProperty, acts: tuple[ProcessStep, ...], reason: str) -> None:
+    def __init__(self, item: CheckedProperty, steps: tuple[ProcessStep, ...], reason: str) -> None:
         super().__init__(reason)
         self.item = item
-        self.acts = acts
+        self.steps = steps
 
 
 @dataclass
@@ -66,9 +66,9 @@ class Monitor:
     recorded.
     """
 
-    whole: ClusterReplay
-    judged: tuple[CheckedProperty, ...]
-    known: set[object] = field(default_factory=set)
+    replay: ClusterReplay
+    properties: tuple[CheckedProperty, ...]
+    passed: set[object] = field(default_factory=set)
     """The transitions that have already passed the property checks."""
     led: frozenset[tuple[int, int]] = frozenset()
     """The leadership history, as (process number, token) pairs."""
@@ -81,12 +81,12 @@ class Monitor:
             StepNotAllowedError: The model does not allow the step.
             PropertyViolatedError: The step violates a property.
         """
-        whole = self.whole
-        entry = whole.processes[whole.by_address[process]]
-        line = line_from(text) if side is None else side.translate_line(entry.history.process, line_from(text))
+        replay = self.replay
+        progress = replay.processes[replay.by_address[process]]
+        line = line_from(text) if side is None else side.translate_line(progress.history.process, line_from(text))
         before = self._get_state_numbers()
-        taken = len(whole.taken)
-        runs = entry.history.runs
+        taken = len(replay.taken)
+        runs = progress.history.runs
         assert isinstance(runs, list)
         try:
             if line.step == 1:
@@ -94,12 +94,12 @@ class Monitor:
                 runs.append(Run(last.header + len(last.steps) + 1 if last is not None else 1))
             runs[-1].steps.append(line)
             if line.step == 1 and len(runs) > 1:
-                self._start_next_run(entry)
-            advance(whole, entry, deque())
+                self._start_next_run(progress)
+            advance(replay, progress, deque())
         except TokenConflictError as error:
-            item = next(item for item in list_checked_properties(whole.model) if item.name == error.property)
-            raise PropertyViolatedError(item, (*self.list_steps(), _to_act(error.taken)), str(error)) from None
-        for number in range(taken, len(whole.taken)):
+            item = next(item for item in list_checked_properties(replay.model) if item.name == error.property)
+            raise PropertyViolatedError(item, (*self.list_steps(), _to_process_step(error.taken)), str(error)) from None
+        for number in range(taken, len(replay.taken)):
             before = self._check_properties(before, number)
 
     def report_failure(self, process: Address, reason: str) -> None:
@@ -107,64 +107,68 @@ class Monitor:
 
         Raises PropertyViolatedError if some enabled step of the model fails too, and StepNotAllowedError otherwise.
         """
-        whole = self.whole
-        entry = whole.processes[whole.by_address[process]]
-        for step, handled in _iter_possible_steps(whole, entry):
+        replay = self.replay
+        progress = replay.processes[replay.by_address[process]]
+        for step, handled in _iter_possible_steps(replay, progress):
             if handled is not None and handled.process is None:
-                item = next(item for item in list_checked_properties(whole.model) if item.name == FAILURE)
-                raise PropertyViolatedError(item, (*self.list_steps(), ProcessStep(entry.index, step)), reason)
-        raise StepNotAllowedError(entry.index, f"the process failed: {reason}")
+                item = next(item for item in list_checked_properties(replay.model) if item.name == FAILURE)
+                raise PropertyViolatedError(item, (*self.list_steps(), ProcessStep(progress.index, step)), reason)
+        raise StepNotAllowedError(progress.index, f"the process failed: {reason}")
 
     def list_steps(self, count: int | None = None) -> tuple[ProcessStep, ...]:
         """Return all steps so far, or the first `count`."""
-        return tuple(_to_act(taken) for taken in self.whole.taken[:count])
+        return tuple(_to_process_step(taken) for taken in self.replay.taken[:count])
 
     @cached_property
     def _reads_history(self) -> bool:
         """Whether any checked property reads the leadership history."""
         return any(
-            isinstance(part, ir.LeaderQuantification) for item in self.judged for part in walk_nodes(item.declared)
+            isinstance(part, ir.LeaderQuantification) for item in self.properties for part in walk_nodes(item.declared)
         )
 
     @property
     def steps(self) -> int:
         """The number of steps replayed so far."""
-        return len(self.whole.taken)
+        return len(self.replay.taken)
 
-    def _start_next_run(self, entry: Progress) -> None:
+    def _start_next_run(self, progress: Progress) -> None:
         """Move to a restarted process's next run, inferring its last step if that was stored but not recorded."""
-        if needs_unrecorded_step(self.whole, entry):
-            make_up(self.whole, entry, deque())
-        entry.run, entry.at, entry.settled = entry.run + 1, 0, False
+        if needs_unrecorded_step(self.replay, progress):
+            infer_missing_step(self.replay, progress, deque())
+        progress.start_next_run()
 
     def _get_state_numbers(self) -> tuple[int, ...]:
-        return tuple(entry.state for entry in self.whole.processes)
+        return tuple(progress.state for progress in self.replay.processes)
 
     def _check_properties(self, before: tuple[int, ...], number: int) -> tuple[int, ...]:
         """Check the properties for one step, and return the states after it. Raises PropertyViolatedError."""
-        taken = self.whole.taken[number]
+        taken = self.replay.taken[number]
         after = (*before[: taken.process], taken.after, *before[taken.process + 1 :])
         if taken.expected.token is not None:
-            self.led |= {(self.whole.processes[taken.process].history.process.number, taken.expected.token)}
-        began = taken.process in self.started
+            self.led |= {(self.replay.processes[taken.process].history.process.number, taken.expected.token)}
+        has_started = taken.process in self.started
         self.started.add(taken.process)
-        key = before, after, taken.restart, began, self.led if self._reads_history else None
-        if key in self.known or not self.judged or not all(entry.began for entry in self.whole.processes):
+        key = before, after, taken.restart, has_started, self.led if self._reads_history else None
+        if (
+            key in self.passed
+            or not self.properties
+            or not all(progress.has_started for progress in self.replay.processes)
+        ):
             return after
-        for first, then in split_step(self.whole, taken.process, taken.restart, before, after):
-            earlier, later = (build_global_state(self.whole, states, self.led) for states in (first, then))
-            for item in self.judged:
+        for first, then in split_step(self.replay, taken.process, taken.restart, before, after):
+            earlier, later = (build_global_state(self.replay, states, self.led) for states in (first, then))
+            for item in self.properties:
                 if item.in_step:
-                    is_false = began and is_hit_in_step(self.whole.model, item, earlier, later)
+                    is_false = has_started and is_hit_in_step(self.replay.model, item, earlier, later)
                 else:
-                    is_false = is_hit_in_state(self.whole.model, item, later)
+                    is_false = is_hit_in_state(self.replay.model, item, later)
                 if is_false:
                     raise PropertyViolatedError(item, self.list_steps(number + 1), f"{item.name} is false")
-        self.known.add(key)
+        self.passed.add(key)
         return after
 
 
-def watch_of(
+def create_monitor(
     protocol: Protocol,
     sizes: tuple[int, ...],
     earlier: Monitor | None = None,
@@ -179,39 +183,39 @@ def watch_of(
         Name(kind.name, number) for kind, size in zip(protocol.kinds, sizes, strict=True) for number in range(size)
     ]
     traces = Traces("simulated", sizes, tuple(History(name, str(name), []) for name in names), founders, changes or {})
-    if earlier is not None and len(earlier.known) + _count_cached_steps(earlier) < MAX_CACHED_STEPS:
-        return Monitor(start_replay(protocol, traces, earlier.whole), earlier.judged, earlier.known)
-    whole = start_replay(protocol, traces)
-    elsewhere = {FAILURE, ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS}
-    judged = tuple(
+    if earlier is not None and len(earlier.passed) + _count_cached_steps(earlier) < MAX_CACHED_STEPS:
+        return Monitor(start_replay(protocol, traces, earlier.replay), earlier.properties, earlier.passed)
+    replay = start_replay(protocol, traces)
+    checked_elsewhere = {FAILURE, ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS}
+    properties = tuple(
         item
-        for item in list_checked_properties(whole.model)
-        if item.is_violation and item.name not in elsewhere and not _cannot_be_judged(protocol, item.declared)
+        for item in list_checked_properties(replay.model)
+        if item.is_violation and item.name not in checked_elsewhere and not _is_uncheckable(protocol, item.declared)
     )
-    return Monitor(whole, judged)
+    return Monitor(replay, properties)
 
 
-def _count_cached_steps(watch: Monitor) -> int:
-    return sum(len(entry.local.known) for entry in watch.whole.processes)
+def _count_cached_steps(monitor: Monitor) -> int:
+    return sum(len(progress.local.known) for progress in monitor.replay.processes)
 
 
 def list_unchecked_properties(protocol: Protocol) -> tuple[str, ...]:
     """Return the names of the state and step properties that a monitor cannot check."""
     kinds = (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP)
     return tuple(
-        entry.name for entry in protocol.properties if entry.kind in kinds and _cannot_be_judged(protocol, entry)
+        claim.name for claim in protocol.properties if claim.kind in kinds and _is_uncheckable(protocol, claim)
     )
 
 
-def _cannot_be_judged(protocol: Protocol, declared: ir.Property | None) -> bool:
+def _is_uncheckable(protocol: Protocol, declared: ir.Property | None) -> bool:
     """Return whether a property reads messages or time, which a monitor does not track, or excludes some faults."""
-    whole: list[object] = [declared]
-    while whole:
-        for part in walk_nodes(whole.pop()):
+    pending: list[object] = [declared]
+    while pending:
+        for part in walk_nodes(pending.pop()):
             if isinstance(part, ir.MessageQuantification | ir.ElapsedTicks | ir.IsPaused):
                 return True
             if isinstance(part, ir.Apply):
-                whole.append(protocol.definition(part.definition).body)
+                pending.append(protocol.definition(part.definition).body)
     return declared is not None and bool(declared.without)
 
 
@@ -237,22 +241,22 @@ def build_global_state(replay: ClusterReplay, numbers: tuple[int, ...], led: fro
     processes = []
     for names in replay.model.names:
         pairs = [next(at) for _ in names]
-        processes.append(tuple(entry.local.states.values[number] for entry, number in pairs))
+        processes.append(tuple(progress.local.states.values[number] for progress, number in pairs))
     return State(tuple(processes), frozenset(), frozenset(), (), (), led)
 
 
-def _to_act(taken: ReplayedStep) -> ProcessStep:
+def _to_process_step(taken: ReplayedStep) -> ProcessStep:
     return ProcessStep(taken.process, taken.expected.step, taken.restart)
 
 
-def _iter_possible_steps(replay: ClusterReplay, entry: Progress) -> Iterator[tuple[Step, EventEffect | None]]:
+def _iter_possible_steps(replay: ClusterReplay, progress: Progress) -> Iterator[tuple[Step, EventEffect | None]]:
     """Yield every step that a process could take next, with its outcome."""
-    model, name = replay.model, entry.history.process
-    state = entry.local.states.values[entry.state]
-    if not entry.began:
+    model, name = replay.model, progress.history.process
+    state = progress.local.states.values[progress.state]
+    if not progress.has_started:
         yield Step(StepKind.ACTION, name, "start"), on_start(model, name, state)
     for (sender, _), letter in reversed(replay.letters.items()):
-        if letter.receiver == entry.address:
+        if letter.receiver == progress.address:
             packet = parse_packet(model, replay.names[sender], name, letter.message)
             yield Step(StepKind.DELIVER, name, packet=packet), on_packet(model, state, packet)
     for timer in model.kinds[name.kind].timers:
@@ -262,5 +266,5 @@ def _iter_possible_steps(replay: ClusterReplay, entry: Progress) -> Iterator[tup
         parameters = event.parameters if isinstance(event, ir.OnInput) else ()
         for arguments in product(*(enumerate_values(model, parameter.type) for parameter in parameters)):
             yield Step(kind, name, event.name, arguments), on_request(model, name, state, event, arguments)
-    for kind, number in entry.local.list_restarts(entry.state):
-        yield Step(kind, name), on_start(model, name, entry.local.states.values[number])
+    for kind, number in progress.local.list_restarts(progress.state):
+        yield Step(kind, name), on_start(model, name, progress.local.states.values[number])

@@ -34,9 +34,9 @@ def build_violation_trace(replay: ClusterReplay, problem: PropertyViolatedError)
     if those are not a behaviour either.
     """
     model = replace(replay.model, faults=tuple(replace(fault, up_to=None) for fault in replay.model.faults))
-    wanted = _ViolationTest(replay, problem.item)
-    acts = list(_skip_first_starts(problem.acts))
-    for candidate in (_minimize(acts, wanted.is_false_after), acts):
+    violation_test = _ViolationTest(replay, problem.item)
+    acts = list(_skip_first_starts(problem.steps))
+    for candidate in (_minimize(acts, violation_test.is_false_after), acts):
         trace = _replay(model, replay, candidate, problem.item)
         if trace is not None:
             return trace
@@ -45,11 +45,11 @@ def build_violation_trace(replay: ClusterReplay, problem: PropertyViolatedError)
 
 def _skip_first_starts(acts: Sequence[ProcessStep]) -> Iterator[ProcessStep]:
     """Drop the first step of each process, because in the model's initial state all processes have started."""
-    began: set[int] = set()
+    started_processes: set[int] = set()
     for act in acts:
-        if act.process in began:
+        if act.process in started_processes:
             yield act
-        began.add(act.process)
+        started_processes.add(act.process)
 
 
 def _minimize(acts: list[ProcessStep], fails: Callable[[Sequence[ProcessStep]], bool]) -> list[ProcessStep]:
@@ -213,11 +213,11 @@ def _to_model_steps(model: Model, replay: ClusterReplay, act: ProcessStep) -> tu
 
 def _take_step(model: Model, state: State, step: Step, *, again: bool) -> Successor | None:
     """Take a step if it is enabled. If its message is needed `again`, prefer a delivery that keeps a duplicate."""
-    wanted = [step]
+    violation_test = [step]
     if step.packet is not None:
-        wanted = [step._replace(kind=kind) for kind in (reversed(DELIVERIES) if again else DELIVERIES)]
+        violation_test = [step._replace(kind=kind) for kind in (reversed(DELIVERIES) if again else DELIVERIES)]
     found = {successor.step: successor for successor in attempt_all_steps(model, state)}
-    return next((found[entry] for entry in wanted if entry in found), None)
+    return next((found[entry] for entry in violation_test if entry in found), None)
 
 
 def _drop_head(model: Model, state: State, packet: Packet | None) -> Successor | None:

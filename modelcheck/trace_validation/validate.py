@@ -18,7 +18,11 @@ from oneleader.modelcheck.trace_validation.causal_order import (
     start_replay,
 )
 from oneleader.modelcheck.trace_validation.mismatch import Refusal, explain_rejection
-from oneleader.modelcheck.trace_validation.missing_steps import gather_unsent, make_up, needs_unrecorded_step
+from oneleader.modelcheck.trace_validation.missing_steps import (
+    collect_unmatched_receipts,
+    infer_missing_step,
+    needs_unrecorded_step,
+)
 from oneleader.modelcheck.trace_validation.trace_file import Traces
 from oneleader.modelcheck.traces.step_text import describe_step
 from oneleader.spec.immutable import immutable
@@ -64,23 +68,23 @@ def validate(protocol: Protocol, traces: Traces, outside: frozenset[str] = froze
     Raises:
         InvalidTraceError: A trace refers to something that the protocol does not have, or to a sender without a trace.
     """
-    whole, refusal = replay_traces(protocol, traces, outside)
-    model = whole.model
+    replay, refusal = replay_traces(protocol, traces, outside)
+    model = replay.model
     traced = {history.process for history in traces.histories}
     return ValidationResult(
-        model,
-        sum(taken.place is not None for taken in whole.taken),
-        len(traced),
-        tuple(LostStep(after, describe_step(model, whole.taken[at].expected.step)) for after, at in whole.lost),
-        tuple(
+        model=model,
+        steps=sum(taken.place is not None for taken in replay.taken),
+        processes=len(traced),
+        lost=tuple(LostStep(after, describe_step(model, replay.taken[at].expected.step)) for after, at in replay.lost),
+        cut=tuple(
             Location(history.file, run.cut)
             for history in traces.histories
             for run in history.runs
             if run.cut is not None
         ),
-        () if outside else tuple(name for names in model.names for name in names if name not in traced),
-        refusal,
-        tuple(sorted(outside)),
+        silent=() if outside else tuple(name for names in model.names for name in names if name not in traced),
+        refusal=refusal,
+        outside=tuple(sorted(outside)),
     )
 
 
@@ -88,65 +92,65 @@ def replay_traces(
     protocol: Protocol, traces: Traces, outside: frozenset[str] = frozenset()
 ) -> tuple[ClusterReplay, Refusal | None]:
     """Replay all traces, and return the replay state and the first rejected step, if any. Raises InvalidTraceError."""
-    whole = start_replay(protocol, traces, outside=outside)
-    gather_unsent(whole)
+    replay = start_replay(protocol, traces, outside=outside)
+    collect_unmatched_receipts(replay)
     try:
-        _take_all(whole)
+        _replay_all_steps(replay)
     except StepNotAllowedError as error:
-        return whole, explain_rejection(whole, error)
-    return whole, None
+        return replay, explain_rejection(replay, error)
+    return replay, None
 
 
-def _take_all(replay: ClusterReplay) -> None:
-    awake = deque(progress.index for progress in replay.processes)
+def _replay_all_steps(replay: ClusterReplay) -> None:
+    ready = deque(progress.index for progress in replay.processes)
     while True:
-        while awake:
-            _advance(replay, replay.processes[awake.popleft()], awake)
+        while ready:
+            _advance(replay, replay.processes[ready.popleft()], ready)
         unfinished = [progress for progress in replay.processes if not _is_done(progress)]
         if not unfinished:
             return
-        _unblock(replay, unfinished, awake)
+        _unblock(replay, unfinished, ready)
 
 
-def _advance(replay: ClusterReplay, progress: Progress, awake: deque[int]) -> None:
+def _advance(replay: ClusterReplay, progress: Progress, ready: deque[int]) -> None:
     """Replay a process, run after run, until it blocks or finishes."""
     while True:
-        advance(replay, progress, awake)
-        if progress.at < len(progress.current.steps):
+        advance(replay, progress, ready)
+        if progress.next_step < len(progress.current.steps):
             return
-        if not progress.settled:
+        if not progress.is_run_closed:
             if needs_unrecorded_step(replay, progress):
                 return
-            progress.settled = True
+            progress.is_run_closed = True
         if progress.run + 1 == len(progress.history.runs):
             return
-        progress.run, progress.at, progress.settled = progress.run + 1, 0, False
+        progress.start_next_run()
 
 
 def _is_done(progress: Progress) -> bool:
     return (
-        progress.settled
+        progress.is_run_closed
         and progress.run + 1 == len(progress.history.runs)
-        and progress.at == len(progress.current.steps)
+        and progress.next_step == len(progress.current.steps)
     )
 
 
-def _unblock(replay: ClusterReplay, unfinished: list[Progress], awake: deque[int]) -> None:
+def _unblock(replay: ClusterReplay, unfinished: list[Progress], ready: deque[int]) -> None:
     """Unblock the replay when no process can advance, inferring a step if needed.
 
     Raises StepNotAllowedError if that fails.
     """
-    ended = [progress for progress in unfinished if progress.at == len(progress.current.steps)]
-    waiting = [progress for progress in unfinished if progress.at < len(progress.current.steps)]
+    ended = [progress for progress in unfinished if progress.next_step == len(progress.current.steps)]
+    waiting = [progress for progress in unfinished if progress.next_step < len(progress.current.steps)]
     for progress in waiting:
-        line = progress.current.steps[progress.at]
+        line = progress.current.steps[progress.next_step]
         if line.sender is not None and line.letter is not None and (line.sender, line.letter) in replay.letters:
-            awake.append(progress.index)
-    if awake:
+            ready.append(progress.index)
+    if ready:
         return
     for progress in ended:
-        if make_up(replay, progress, awake):
-            awake.append(progress.index)
+        if infer_missing_step(replay, progress, ready):
+            ready.append(progress.index)
             return
     future_sends = {
         (other.address, letter)
@@ -155,37 +159,37 @@ def _unblock(replay: ClusterReplay, unfinished: list[Progress], awake: deque[int
         for line in run.steps
         for _, _, letter, _ in line.sent
     }
-    asked = {
+    unmatched_letters = {
         (replay.processes[index].address, receipt.number)
-        for (index, _), pending in replay.unsent.items()
+        for (index, _), pending in replay.unmatched_receipts.items()
         for receipt in pending
     }
     for progress in waiting:
-        line = progress.current.steps[progress.at]
+        line = progress.current.steps[progress.next_step]
         assert line.sender is not None
         key = line.sender, line.letter or 0
-        if key not in future_sends | asked:
+        if key not in future_sends | unmatched_letters:
             raise StepNotAllowedError(
                 progress.index, f"no trace shows {Name(*line.sender)} sending message {line.letter}"
             )
     for progress in ended:
-        if receipts := replay.unsent.get((progress.index, progress.run)):
-            by = replay.processes[receipts[0].by]
-            if by in waiting and by.place() == receipts[0].place:
+        if receipts := replay.unmatched_receipts.get((progress.index, progress.run)):
+            receiver = replay.processes[receipts[0].receiver]
+            if receiver in waiting and receiver.place() == receipts[0].place:
                 raise StepNotAllowedError(
-                    by.index,
+                    receiver.index,
                     f"{progress.history.process} did not send message {receipts[0].number}, neither in a recorded "
                     "step nor in any step that could follow the end of its run",
                 )
         else:
-            progress.settled = True
-            awake.append(progress.index)
+            progress.is_run_closed = True
+            ready.append(progress.index)
             return
     if not waiting:
-        first = next(iter(replay.unsent.values()))[0]
-        raise StepNotAllowedError(first.by, f"no process can have sent message {first.number}", place=first.place)
+        first = next(iter(replay.unmatched_receipts.values()))[0]
+        raise StepNotAllowedError(first.receiver, f"no process can have sent message {first.number}", place=first.place)
     progress = _find_cycle_member(replay, waiting)
-    line = progress.current.steps[progress.at]
+    line = progress.current.steps[progress.next_step]
     assert line.sender is not None
     raise StepNotAllowedError(
         progress.index,
@@ -197,7 +201,7 @@ def _find_cycle_member(replay: ClusterReplay, waiting: list[Progress]) -> Progre
     """Return a process on a cycle of processes that wait for each other."""
     progress = waiting[0]
     for _ in waiting:
-        sender = progress.current.steps[progress.at].sender
+        sender = progress.current.steps[progress.next_step].sender
         assert sender is not None
         following = replay.processes[replay.by_address[sender]]
         progress = following if following in waiting else progress

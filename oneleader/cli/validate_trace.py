@@ -14,7 +14,7 @@ from oneleader.cli.formats import CHART
 from oneleader.cli.options.nodes import ValidateTraceOptions
 from oneleader.modelcheck.trace_validation.as_json import validation_to_json
 from oneleader.modelcheck.trace_validation.mismatch import Refusal
-from oneleader.modelcheck.trace_validation.mixed_versions import as_one
+from oneleader.modelcheck.trace_validation.mixed_versions import merge_versions
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
 from oneleader.modelcheck.trace_validation.validate import ValidationResult, validate
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
@@ -47,7 +47,7 @@ def run(request: ValidateTraceOptions) -> None:
         recorded = read_traces(texts, protocol, None if mixed is None else mixed.succession.old)
         if mixed is not None:
             protocol = mixed.protocol
-            recorded = as_one(mixed, recorded)
+            recorded = merge_versions(mixed, recorded)
         external = next((history for history in recorded.histories if history.process.kind in request.outside), None)
         if external is not None:
             fail(f"{external.file} is a trace of {external.process}, but --outside declares that process type external")

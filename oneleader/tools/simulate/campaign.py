@@ -70,7 +70,7 @@ def _describe_failure(drawn: int, schedule: Schedule, failed_run: Run) -> Failin
     problem = failed_run.problem
     trace = refusal = None
     if isinstance(problem, PropertyViolatedError):
-        trace = build_violation_trace(failed_run.watch.whole, problem)
+        trace = build_violation_trace(failed_run.watch.replay, problem)
     elif isinstance(problem, StepNotAllowedError):
-        refusal = explain_rejection(failed_run.watch.whole, problem)
+        refusal = explain_rejection(failed_run.watch.replay, problem)
     return FailingRun(failed_run, schedule, drawn, trace, refusal)

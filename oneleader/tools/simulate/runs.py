@@ -14,7 +14,7 @@ from oneleader.modelcheck.base.executor import open_workers
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
 from oneleader.modelcheck.trace_validation.mixed_versions import Side, build_sides, map_switch_actions
-from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, watch_of
+from oneleader.modelcheck.trace_validation.monitor import Monitor, PropertyViolatedError, create_monitor
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster, build_unchecked_cluster
 from oneleader.runtime.membership import ADD, REMOVE
 from oneleader.runtime.process import Name, Process
@@ -92,7 +92,7 @@ def run(
     whole, changes = (
         (protocol, None) if changing is None else (changing.both.protocol, map_switch_actions(changing.both))
     )
-    watch = watch_of(whole, world.sizes, earlier, _initial_members(world), changes)
+    watch = create_monitor(whole, world.sizes, earlier, _initial_members(world), changes)
     lines = Lines()
     changed = upgraded = 0
     ran_new: set[Name] = set()

@@ -13,7 +13,7 @@ import pytest
 from oneleader.codegen.python.package import generate_package
 from oneleader.modelcheck.replay.trace_file import read_trace
 from oneleader.modelcheck.replay.trace_writer import write_trace
-from oneleader.modelcheck.trace_validation.mixed_versions import as_one
+from oneleader.modelcheck.trace_validation.mixed_versions import merge_versions
 from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError
 from oneleader.modelcheck.trace_validation.shrink import build_violation_trace
 from oneleader.modelcheck.trace_validation.trace_file import InvalidTraceError, read_traces
@@ -64,7 +64,7 @@ def recorded() -> Files:
 
 def validated(files: Files, begin: tuple[str, ...] = BEGIN) -> ValidationResult:
     both = build_unchecked_cluster(OLD, NEW, parse_initializers(begin, OLD, NEW))
-    return validate(both.protocol, as_one(both, read_traces(files.items(), NEW, OLD)))
+    return validate(both.protocol, merge_versions(both, read_traces(files.items(), NEW, OLD)))
 
 
 def test_mixed_version_traces_validate_against_mixed_cluster() -> None:
@@ -107,7 +107,7 @@ def test_simulation_finds_vote_lost_in_upgrade() -> None:
     with runs(NEW, fast(()), files_of(NEW, OLD)) as some:
         wrong = next(one for one in some if one.problem is not None)
     assert isinstance(wrong.problem, PropertyViolatedError)
-    trace = build_violation_trace(wrong.watch.whole, wrong.problem)
+    trace = build_violation_trace(wrong.watch.replay, wrong.problem)
     assert trace is not None
     assert is_behaviour(trace)
     with runs(NEW, fast(BEGIN), files_of(NEW, OLD, BEGIN)) as some:
@@ -133,7 +133,7 @@ def test_simulation_finds_quorum_that_counts_non_members() -> None:
     with runs(broken, of, files_of(broken)) as some:
         wrong = next(one for one in some if one.problem is not None)
     assert isinstance(wrong.problem, PropertyViolatedError)
-    trace = build_violation_trace(wrong.watch.whole, wrong.problem)
+    trace = build_violation_trace(wrong.watch.replay, wrong.problem)
     assert trace is not None
     assert read_trace(write_trace(trace), broken).model.protocol == trace.model.protocol  # with its founders
 

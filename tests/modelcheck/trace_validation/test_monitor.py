@@ -9,7 +9,11 @@ import pytest
 
 from oneleader.modelcheck.semantics.properties import FAILURE, ONE_LEADER_PER_TOKEN
 from oneleader.modelcheck.trace_validation.causal_order import StepNotAllowedError
-from oneleader.modelcheck.trace_validation.monitor import PropertyViolatedError, list_unchecked_properties, watch_of
+from oneleader.modelcheck.trace_validation.monitor import (
+    PropertyViolatedError,
+    create_monitor,
+    list_unchecked_properties,
+)
 from oneleader.modelcheck.trace_validation.shrink import build_violation_trace
 from oneleader.modelcheck.traces.trace import is_behaviour
 from oneleader.spec.protocol import Protocol
@@ -69,7 +73,7 @@ def test_broken_protocol_yields_short_counterexample(path: Path) -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         one = next(one for one in runs(protocol, processes, of, range(1, 120)) if one.problem is not None)
         assert isinstance(one.problem, PropertyViolatedError)
-        trace = build_violation_trace(one.watch.whole, one.problem)
+        trace = build_violation_trace(one.watch.replay, one.problem)
     assert trace is not None
     assert is_behaviour(trace)
     assert trace.violation is not None and trace.violation.property == one.problem.item.name
@@ -140,13 +144,13 @@ def test_runtime_error_yields_model_counterexample() -> None:
         found = run(protocol, processes, world(protocol, faults=()), 1, ())
     assert isinstance(found.problem, PropertyViolatedError)
     assert found.problem.item.name == FAILURE
-    trace = build_violation_trace(found.watch.whole, found.problem)
+    trace = build_violation_trace(found.watch.replay, found.problem)
     assert trace is not None and trace.steps[-1].failure is not None
     assert len(trace) == 8  # 0 -> 1 -> 2 -> 3, one after the other, and once more
 
 
 def test_error_unknown_to_model_is_rejected() -> None:
-    watch = watch_of(protocol_at(RAFT), (3,))
+    watch = create_monitor(protocol_at(RAFT), (3,))
     with pytest.raises(StepNotAllowedError, match="nonsense"):
         watch.report_failure(("node", 0), "nonsense")
 
@@ -198,7 +202,7 @@ def test_step_property_violated_by_crash_yields_trace() -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         found = next(one for one in runs(protocol, processes, world(protocol), range(6)) if one.problem is not None)
     assert isinstance(found.problem, PropertyViolatedError) and found.problem.item.name == "falls"
-    trace = build_violation_trace(found.watch.whole, found.problem)
+    trace = build_violation_trace(found.watch.replay, found.problem)
     assert trace is not None and len(trace) == 1
     assert is_behaviour(trace)
 
@@ -210,7 +214,7 @@ def test_properties_can_read_leader_history() -> None:
     with load_processes(protocol, texts_of(protocol)) as processes:
         found = run(protocol, processes, world(protocol, faults=()), 1, ())
     assert isinstance(found.problem, PropertyViolatedError) and found.problem.item.name == "few"
-    trace = build_violation_trace(found.watch.whole, found.problem)
+    trace = build_violation_trace(found.watch.replay, found.problem)
     assert trace is not None and len(trace) == 5
 
 
@@ -277,7 +281,7 @@ def test_action_named_start_is_distinct_from_startup() -> None:
         found = run(protocol, processes, of, 1, schedule_of(protocol, of, 1))
     assert isinstance(found.problem, PropertyViolatedError)
     assert found.problem.item.name == "small"
-    trace = build_violation_trace(found.watch.whole, found.problem)
+    trace = build_violation_trace(found.watch.replay, found.problem)
     assert trace is not None
     assert [step.step.name for step in trace.steps] == ["start"] * 4
     assert list_unchecked_properties(protocol) == ("calls",)
