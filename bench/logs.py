@@ -54,7 +54,8 @@ def measure(repetitions: int) -> tuple[int, float, int]:
         process = run_process([sys.executable, "-m", "oneleader", *arguments])
     if process.exit_status != 0:
         raise SystemExit(process.output)
-    return json.loads(process.output)["events"], process.cpu_seconds, process.memory
+    verdict = json.loads(process.output[process.output.index("{") :])  # Lines of progress may come first.
+    return verdict["events"], process.cpu_seconds, process.memory
 
 
 def main() -> None:

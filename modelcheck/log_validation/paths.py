@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import cached_property
+from itertools import count
 from types import TracebackType
 from typing import Self
 
@@ -34,7 +35,7 @@ class PathSolver:
         self._ranks: dict[int, tuple[int, ...]] = {}
         self.edges, roots = self._remove_cycles(laps)
         self._solver = Solver(name="minicard")
-        self._variable_count = len(self.edges)
+        self._add_variable = count(len(self.edges) + 1).__next__
         self._visits: dict[int, int] = defaultdict(self._add_variable)
         self._excuses: dict[Excuse, int] = defaultdict(self._add_variable)
         self._starts = {root: self._add_variable() for root in roots}
@@ -77,10 +78,6 @@ class PathSolver:
                 if not conflicting:
                     return None
                 preferences.remove(conflicting[-1])
-
-    def _add_variable(self) -> int:
-        self._variable_count += 1
-        return self._variable_count
 
     def _remove_cycles(self, laps: int) -> tuple[list[Edge], list[int]]:
         """Return the edges and roots of a graph whose only cycles are loops. Copy k of vertex v is `v + k * size`."""
@@ -178,30 +175,36 @@ class PathSolver:
                     variable
                 )
         current = {self.get_vertex(root).node: root for root, start in self._starts.items() if model[start - 1] > 0}
-        is_available = self.graph.window.is_available
         sent: set[int] = set()
         run: list[Edge] = []
         is_consistent = True
-        while current:
+        counters = {node: self.get_vertex(number).counter for node, number in current.items()}
+        while counters:
             blocked = {}
-            for node, number in sorted(current.items(), key=lambda entry: self.get_vertex(entry[1]).counter):
-                pending = loops.get(number) or exits.get(number)
+            for node in sorted(counters, key=counters.__getitem__):
+                pending = loops.get(current[node]) or exits.get(current[node])
                 if not pending:
-                    del current[node]
+                    del counters[node]
                     break
-                messages = (self.edges[variable - 1].received for variable in pending)
-                ready = next((i for i, m in enumerate(messages) if m is None or m in sent or is_available(m)), None)
-                if ready is not None:
-                    edge = self.edges[pending.pop(ready) - 1]
+                if (edge := self._pop_enabled(pending, sent)) is not None:
                     run.append(edge)
                     sent.update(edge.sent)
                     current[node] = edge.target
+                    counters[node] += edge.move.rise if edge.move else 0
                     break
                 blocked[node] = pending
             else:
                 is_consistent = False
                 sent.update(self._forbid_deadlock(blocked, current))  # Go on, to find other deadlocks in this round.
         return run if is_consistent else None
+
+    def _pop_enabled(self, variables: list[int], sent: set[int]) -> Edge | None:
+        for variable in variables:
+            edge = self.edges[variable - 1]
+            if edge.received is None or edge.received in sent or self.graph.window.is_available(edge.received):
+                variables.remove(variable)
+                return edge
+        return None
 
     def _forbid_deadlock(self, blocked: dict[int, list[int]], current: dict[int, int]) -> set[int]:
         """Add a clause: if all blocked edges are chosen, an earlier edge sends one of their messages. Return those."""

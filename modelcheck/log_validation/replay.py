@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from oneleader.modelcheck.log_validation.graph import Cluster
 from oneleader.modelcheck.log_validation.search import RunStep
 from oneleader.modelcheck.log_validation.timeline import Event
-from oneleader.modelcheck.semantics.model import Packet, State, Step, StepKind, Successor
+from oneleader.modelcheck.semantics.model import Packet, ProcessState, State, Step, StepKind, Successor
 from oneleader.modelcheck.semantics.reference import get_leader_token, iter_candidate_steps, take_initial_step
 from oneleader.modelcheck.traces.trace import Trace
 
@@ -35,14 +35,14 @@ def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, 
         successor = None
         if move is not None:
             step = move.step if received is None else move.step._replace(packet=table.decode(received))
-            _require(step.packet is None or step.packet in sent, f"{step.packet} is received before it is sent")
+            _require(step.packet is None or step.packet in sent, "a message is received before it is sent")
             successor = _take_step(cluster, state, step)
             assert successor.state is not None
             recent.append((state, successor))
             sent.update(successor.sent)
             leaderships |= successor.state.led
-            state = successor.state._replace(packets=frozenset(), led=frozenset())
-        _require(before.position == positions[after.node], f"events of {table.names[after.node]} are skipped")
+            state = successor.state
+        _require(before.position == positions[after.node], "events are skipped")
         positions[after.node] = after.position
         for event in cluster.timelines[after.node].events[before.position : after.position]:
             is_undone = excuse is not None and excuse.undoes and event.claim.before_sync
@@ -86,12 +86,19 @@ def _get_start(cluster: Cluster, base: int) -> tuple[State, set[Packet]]:
 
 
 def _take_step(cluster: Cluster, state: State, step: Step) -> Successor:
-    offered = state if step.packet is None else state._replace(packets=frozenset([step.packet]))
+    assert step.process is not None
+    node = step.process.number
+    processes = state.processes[0]
+    # A step reads only its own node. With the others down, the reference semantics does not list their steps too.
+    alone = tuple([own if n == node else ProcessState(own.values, own.armed, False) for n, own in enumerate(processes)])
+    offered = State((alone,), frozenset([step.packet] if step.packet else ()), frozenset(), (), (), frozenset())
     for candidate in iter_candidate_steps(cluster.table.model, offered):
         if candidate.step == step:
             successor = candidate.taken()
-            _require(successor.state is not None, f"{step} fails")
-            return successor
+            if successor.state is None:
+                break
+            after = (*processes[:node], successor.state.processes[0][node], *processes[node + 1 :])
+            return successor._replace(state=State((after,), frozenset(), frozenset(), (), (), successor.state.led))
     raise ReplayError(f"the reference semantics does not confirm the run: {step} is not enabled")
 
 

@@ -106,6 +106,13 @@ class Search:
 
     def _retry(self, top: int) -> Refutation | Undecided | None:
         floor = self.floor
+        for timeline in self.cluster.timelines:
+            # A value that is too high keeps the node's later events out of this window, so it is the real cause.
+            end = timeline.find_end(top)
+            if any(event.counter is not None and event.counter <= top for event in timeline.events[end:]):
+                level = timeline.levels[end]
+                if (refutation := refute(self.cluster, level - LOOKAHEAD, level)) is not None:
+                    return self._approach(refutation)
         for retreat in RETREATS:
             self._roll_back(floor - retreat)
             # Events without a counter value may follow hidden steps beyond the last logged value.
@@ -119,6 +126,8 @@ class Search:
         """Extend the run as far as possible towards the unexplained event, to show what led to it."""
         timelines = self.cluster.timelines
         level = max((timelines[n].levels[end - 1] for n, end in enumerate(refutation.explained) if end), default=0)
+        if level > self.floor + 2 * WINDOW_SPAN:
+            return refutation
         try:
             for is_thorough in (False, True):
                 run = self._solve(max(level, self.floor), refutation.explained, None, is_thorough)
