@@ -18,6 +18,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
+from oneleader.cli.status_line import LOGGED_STATUS
+
 ResultT = TypeVar("ResultT")
 
 ROOT = Path(__file__).parents[1]
@@ -57,7 +59,7 @@ class FinishedProcess:
     exit_status: int
     """Negative if a signal ended the process."""
     output: str
-    """Standard output and standard error, interleaved."""
+    """Standard output and standard error, interleaved, without the periodic status of a slow command."""
     cpu_seconds: float
     wall_seconds: float
     memory: int
@@ -95,7 +97,7 @@ def run_process(
         output.seek(0)
         return FinishedProcess(
             process.returncode,
-            output.read(),
+            LOGGED_STATUS.sub("", output.read()),
             usage.ru_utime + usage.ru_stime,
             wall,
             usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024),

@@ -66,7 +66,9 @@ def _run(request: ProveOptions, emit: Emit) -> None:
                 recovery_seconds=request.recovery_seconds,
             )
             try:
-                result = run_proof(plan, context, ignore if request.quiet else _announce_safety)
+                result = run_proof(
+                    plan, context, ignore if request.quiet or request.progress is False else _announce_safety
+                )
             except FalseClauseError as error:
                 show_trace(error.counterexample.trace, CHART)
                 raise

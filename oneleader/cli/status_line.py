@@ -7,6 +7,7 @@ any other output. A command can describe its current work with `oneleader.cli.pr
 from __future__ import annotations
 
 import os
+import re
 import signal
 import sys
 import threading
@@ -22,6 +23,8 @@ SLOW_SECONDS = 1.5
 """How long a command runs before the elapsed time is shown. Python has taken a little longer to start."""
 REFRESH_SECONDS = 0.25
 LOG_INTERVAL_SECONDS = 10.0
+LOGGED_STATUS = re.compile(r"^oneleader: \[\d+ s\] .*\n", re.MULTILINE)
+"""Matches the lines of `StatusLog`, for programs that read the output of a command."""
 ERASE = "\r\x1b[K"
 DEFAULT_COLUMNS = 80
 

@@ -299,7 +299,7 @@ def test_ctrl_c_gives_the_partial_verdict(engine: str) -> None:
         asked, cwd=ROOT, env=cli_environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE
     ) as process:
         assert process.stderr is not None
-        process.stderr.read(1)  # the first word of progress: the search has begun
+        assert any(b" states, " in line for line in process.stderr)  # the search has begun
         process.send_signal(signal.SIGINT)
         shown, told = process.communicate(timeout=60)
     assert process.returncode == UNKNOWN

@@ -22,6 +22,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.cli.status_line import LOGGED_STATUS
 from tests.docs.markdown import PAGES, Block, blocks, replaced
 from tests.paths import ROOT
 
@@ -141,7 +142,8 @@ def run(texts: list[str], folder: Path) -> list[str]:
         timeout=600,
         check=False,
     )
-    return [re.sub(r"[ \t]+$", "", output, flags=re.MULTILINE) for output in result.stdout.split(SEPARATOR)[1:]]
+    outputs = LOGGED_STATUS.sub("", result.stdout).split(SEPARATOR)[1:]
+    return [re.sub(r"[ \t]+$", "", output, flags=re.MULTILINE) for output in outputs]
 
 
 def normal(text: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import logging
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -20,16 +19,17 @@ from typing import BinaryIO
 import pytest
 
 from oneleader.cli.main import app, main
+from oneleader.cli.status_line import LOGGED_STATUS
 from tests.paths import PYTHONPATH
 
 HOLDS, VIOLATED, BAD_INPUT, UNKNOWN = 0, 1, 2, 3
-STATUS_LINE = re.compile(r"^oneleader: \[\d+ s\] .*\n", re.MULTILINE)
-"""The progress of a slow command. Results omit it, because it depends on the speed of the machine."""
 
 
 @dataclass(frozen=True)
 class Result:
-    """The exit status and output of a command. A traceback fails the test, because no command may print one."""
+    """The exit status and output of a command. A traceback fails the test, because no command may print one.
+
+    The periodic status of a slow command is omitted, because it depends on the speed of the machine."""
 
     returncode: int
     stdout: str
@@ -70,7 +70,7 @@ def run_cli(
                 patch.chdir(cwd)
             with pytest.raises(SystemExit) as exited:
                 main()
-        return Result(exited.value.code or 0, _read(stdout), STATUS_LINE.sub("", _read(stderr)))
+        return Result(exited.value.code or 0, _read(stdout), LOGGED_STATUS.sub("", _read(stderr)))
 
 
 def run_cli_process(*arguments: str | Path, cwd: Path | None = None, env: Mapping[str, str] | None = None) -> Result:
@@ -84,7 +84,7 @@ def run_cli_process(*arguments: str | Path, cwd: Path | None = None, env: Mappin
         encoding="utf-8",
         check=False,
     )
-    return Result(process.returncode, process.stdout, STATUS_LINE.sub("", process.stderr))
+    return Result(process.returncode, process.stdout, LOGGED_STATUS.sub("", process.stderr))
 
 
 def cli_command(*arguments: str | Path) -> list[str]:

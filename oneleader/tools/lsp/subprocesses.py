@@ -153,6 +153,8 @@ async def _read_errors(stream: asyncio.StreamReader, notify: Callable[[str], Non
     lines: list[str] = []
     async for line in stream:
         text = line.decode(errors="replace").rstrip()
+        if text.startswith("oneleader: ["):  # The periodic status repeats the last line of progress.
+            continue
         if COUNTED.search(text):
             notify(text)
         else:
