@@ -72,12 +72,16 @@ def declare_majority(type_: ProcessType, names: Names) -> ir.Definition:
     """Return the built-in quorum definition for a process type (more than half), declaring it on first use."""
     name = "quorum" if names.sole_kind() else f"quorum:{type_.kind}"
     if name not in names.definitions:
-        members = SetType(type_)
-        parameter = names.create_local(syntax.Word("s", NOWHERE), members)
-        twice = ir.Arithmetic(ir.Operator.TIMES, ir.Constant(2, NAT), ir.Size(parameter, NAT), NAT)
-        body = ir.Compare(ir.Comparison.GREATER, twice, ir.Size(ir.Everyone(members), NAT))
-        names.definitions[name] = ir.Definition(name, None, (parameter,), body)
+        names.definitions[name] = build_majority(name, names.create_local(syntax.Word("s", NOWHERE), SetType(type_)))
     return names.definitions[name]
+
+
+def build_majority(name: str, members: ir.Local) -> ir.Definition:
+    """Build the definition that the set `members` contains more than half of the processes of its type."""
+    assert isinstance(members.type, SetType)
+    twice = ir.Arithmetic(ir.Operator.TIMES, ir.Constant(2, NAT), ir.Size(members, NAT), NAT)
+    body = ir.Compare(ir.Comparison.GREATER, twice, ir.Size(ir.Everyone(members.type), NAT))
+    return ir.Definition(name, None, (members,), body)
 
 
 def check_definition(word: syntax.Word, names: Names) -> ir.Definition:

@@ -261,7 +261,7 @@ def _describe_missing_clause(proof: Proof, failure: ProofFailure | None) -> Iter
 def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
         if not part.shown and not part.is_searchable:
-            yield "Rewrite the construct. Replace `term + skip` with `if skip == 1: ... else: ...`, for example."
+            yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
             continue
         if not part.shown and part.original.timed and (part.was_out_of_time or part.unproved):
             yield "The search finds no clauses about clocks. For examples, run `oneleader specs lease --copy FILE`."

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.majorities import rewrite_majorities
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults, with_time
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
@@ -70,7 +71,7 @@ def make_proof_setting(protocol: Protocol, sizes: tuple[int | None, ...], assump
     """
     groups = group_by_excluded_faults(protocol, assumptions.faults)
     known = tuple(p for without, claims in groups.items() if without <= assumptions.without for p in claims)
-    timed = with_time(replace(protocol, properties=known), assumptions.network, assumptions.left)
+    timed = with_time(rewrite_majorities(replace(protocol, properties=known)), assumptions.network, assumptions.left)
     goals = None
     if assumptions.without:
         goals = frozenset(claim.name for claim in groups.get(assumptions.without, ()))

@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
 from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
+from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, find_singleton_kinds
@@ -80,7 +81,7 @@ class Search:
             UnprovableError: The search does not support the spec.
             OutOfTimeError: The search has used up its time.
         """
-        protocol = attempts.protocol
+        protocol = declare_majorities(attempts.protocol)
         without = self.assumptions.without
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
@@ -115,7 +116,7 @@ def has_variable_arithmetic(attempts: Attempts) -> bool:
 
 def check_searchable(attempts: Attempts, run: RunContext) -> Reason:
     """Encode the steps as every search would after its sampling, and record if that is impossible."""
-    protocol = attempts.protocol
+    protocol = declare_majorities(attempts.protocol)
     setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
     setting = replace(setting, protocol=reduce_pair_token(setting.protocol) or setting.protocol)
     try:
@@ -141,7 +142,7 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
         return [*short, *longer]
     weakest = replace(assumptions, network=WEAKEST_NETWORK)
     frames = Search(weakest, " that relates messages to the state of the nodes", effort=None)
-    if is_relational(protocol):
+    if is_relational(declare_majorities(protocol)):
         return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short, *longer]
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
 

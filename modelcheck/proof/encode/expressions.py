@@ -34,6 +34,7 @@ from oneleader.modelcheck.proof.encode.values import (
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
+from oneleader.spec.traversal import find_nodes
 from oneleader.spec.types import IntType, ProcessType, SetType, kind_of
 
 
@@ -237,6 +238,10 @@ def _encode_arithmetic(expression: ir.Arithmetic, scope: Scope) -> logic.Term:
         )
         if result is not None:
             return result
+    if (is_abstract_order or setting.spells_out) and (
+        result := _add_by_cases(expression, left, right, setting)
+    ) is not None:
+        return result
     if is_abstract_order and expression.operator is ir.Operator.PLUS:
         raise UnprovableError("a sum of two non-constant numbers", expression.span)
     if is_abstract_order:
@@ -268,6 +273,26 @@ def _encode_by_cases(
         is_this_case = logic.conjunction((logic.equal(left, logic.number(v)), logic.equal(right, logic.number(w))))
         result = value if result is None else logic.choice(is_this_case, value, result)
     return result
+
+
+def _add_by_cases(
+    expression: ir.Arithmetic, left: logic.Term, right: logic.Term, setting: Setting
+) -> logic.Term | None:
+    """Encode a sum such as `term + skip` as a case split on a small addend, or return None if it has no such form."""
+    # A ballot such as `round * size(node) + rank` has its own encoding.
+    if expression.operator is not ir.Operator.PLUS or any(
+        node.operator is ir.Operator.TIMES for node in find_nodes(expression, ir.Arithmetic)
+    ):
+        return None
+    for addend, encoded, other in ((expression.right, right, left), (expression.left, left, right)):
+        values = _find_value_range(addend, encoded, setting)
+        if values is not None and values[-1] <= MAX_ARITHMETIC_CASES and other.sort == logic.NUMBER:
+            result = logic.arithmetic("+", other, logic.number(values[0]))
+            for value in values[1:]:
+                total = logic.arithmetic("+", other, logic.number(value))
+                result = logic.choice(logic.equal(encoded, logic.number(value)), total, result)
+            return result
+    return None
 
 
 def _find_value_range(expression: ir.Expression, encoded: logic.Term, setting: Setting) -> range | None:

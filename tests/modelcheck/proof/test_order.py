@@ -33,7 +33,7 @@ process node:
     lowest: nat = 0
     low: nat = 0
     high: nat = 0
-    skip: int 1..2 = 1
+    skip: nat = 1
 action widen: skip := 2
 action jump: high := high + skip
 action follow: low := high

@@ -9,7 +9,15 @@ from typing import assert_never
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import contains_node, list_free_locals, substitute_locals, walk_nodes
+from oneleader.spec.traversal import (
+    contains_node,
+    inline_definitions,
+    iter_subexpressions,
+    list_free_locals,
+    substitute_locals,
+    walk_nodes,
+    walk_with_callees,
+)
 from oneleader.spec.types import ProcessType, SetType
 
 
@@ -32,9 +40,19 @@ def list_effects(protocol: Protocol) -> tuple[Effect, ...]:
     effects: list[Effect] = []
     for at, handler in enumerate(protocol.handlers):
         earlier = [other for other in protocol.handlers[:at] if _have_same_trigger(other, handler)]
-        guards = tuple(item.guard for item in (*earlier, handler) if item.guard is not None)
+        guards = tuple(_expand(protocol, item.guard) for item in (*earlier, handler) if item.guard is not None)
         effects += _iter_effects(protocol, handler, handler.body, {}, guards)
     return tuple(effects)
+
+
+def _expand(protocol: Protocol, condition: ir.Expression) -> ir.Expression:
+    """Inline the definitions in a condition, except for those about sets, which may be quorum tests."""
+    about_sets = [
+        definition.name
+        for definition in protocol.definitions
+        if any(isinstance(getattr(node, "type", None), SetType) for node in walk_with_callees(protocol, definition))
+    ]
+    return inline_definitions(condition, protocol, keep=about_sets)
 
 
 def _have_same_trigger(first: ir.Handler, second: ir.Handler) -> bool:
@@ -58,7 +76,11 @@ def _iter_effects(
             case ir.If(arms):
                 inner = tests
                 for arm in arms:
-                    inner += () if arm.condition is None else (substitute_locals(arm.condition, bindings),)
+                    inner += (
+                        ()
+                        if arm.condition is None
+                        else (substitute_locals(_expand(protocol, arm.condition), bindings),)
+                    )
                     yield from _iter_effects(protocol, handler, arm.body, bindings, inner)
             case ir.Let(local, value):
                 bindings[local] = substitute_locals(value, bindings)
@@ -81,6 +103,8 @@ def iter_atoms(condition: ir.Expression) -> Iterator[ir.Expression]:
         yield from iter_atoms(condition.right)
     elif isinstance(condition, ir.Not):
         yield from iter_atoms(condition.operand)
+    elif isinstance(condition, ir.Conditional):
+        yield from (atom for part in iter_subexpressions(condition) for atom in iter_atoms(part))
     else:
         yield condition
 

@@ -1,0 +1,140 @@
+"""Equivalent spellings of an election get the same verdict."""
+
+from itertools import combinations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from oneleader import api
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_tested_atoms
+from oneleader.modelcheck.proof.majorities import declare_majorities, rewrite_majorities
+from oneleader.modelcheck.semantics.properties import meets_definition
+from oneleader.spec import protocol as ir
+from oneleader.spec.show import show
+from oneleader.spec.traversal import contains_node
+
+ELECTION = """protocol election
+process node:
+    durable term: nat = 0
+    durable voted_for: node? = none
+    role: follower | candidate | leader = follower
+    votes: set of node = {}
+message request_vote(term: nat)
+message vote(term: nat)
+faults: restart
+input stand(skip: int 1..2):
+    term := term + 1
+    voted_for := self
+    role := candidate
+    votes := {self}
+    broadcast request_vote(term)
+on request_vote(t) from sender if t > term:
+    term := t
+    voted_for := sender
+    role := follower
+    send vote(t) to sender
+on vote(t) from voter if role == candidate and t == term:
+    votes := votes + {voter}
+    if quorum(votes):
+        role := leader
+leader if role == leader with token term
+check small: 3 nodes, term <= 2
+"""
+COMPARISONS = ("<", "<=", ">", ">=", "==")
+
+
+def parse_test(condition):
+    """Return a protocol whose definition `holds` applies a condition to the set `s`."""
+    return api.parse(
+        f"protocol p\nprocess node:\n    x: bool = false\ndefine holds(s: set of node, unused: bool): {condition}\n"
+        "action a if holds({self}, x): x := true\ncheck small: 2 nodes\n"
+    )
+
+
+def assert_equivalent(protocol, rewritten):
+    for size in range(1, 6):
+        models = [Setting(spec, (size,), spec.network, ()).model for spec in (protocol, rewritten)]
+        for members in (frozenset(group) for count in range(size + 1) for group in combinations(range(size), count)):
+            before, after = (meets_definition(model, model.protocol.definition("holds"), members) for model in models)
+            assert before == after, (size, members)
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "2 * size(s) > size(node)",
+        "size(node) < size(s) * 2",
+        "size(s) + size(s) >= size(node) + 1",
+        "size(s) > size(node) - size(s)",
+        "2 * size(s) <= size(node)",
+        "2 * size(s) >= size(node)",
+        "4 * size(s) > 2 * size(node) + 1",
+    ],
+)
+def test_majority_test_becomes_a_quorum(condition):
+    protocol = parse_test(condition)
+    rewritten = declare_majorities(protocol)
+    assert not contains_node(rewritten.definition("holds"), ir.Size)
+    assert_equivalent(protocol, rewritten)
+
+
+@given(st.integers(1, 3), st.sampled_from(COMPARISONS), st.integers(0, 4), st.integers(0, 4), st.booleans())
+def test_rewrite_preserves_the_value_of_a_linear_test(factor, comparison, left, right, is_swapped):
+    sides = f"{2 * factor} * size(s) + {left}", f"size(node) * {factor} + {right}"
+    protocol = parse_test(f" {comparison} ".join(reversed(sides) if is_swapped else sides))
+    assert_equivalent(protocol, declare_majorities(protocol))
+
+
+@pytest.mark.parametrize("condition", ["3 * size(s) > 2 * size(node)", "2 * size(s) > size(node) + 1", "size(s) > 1"])
+def test_other_threshold_is_not_rewritten(condition):
+    protocol = parse_test(condition)
+    assert declare_majorities(protocol) is protocol
+
+
+def test_majority_is_not_confused_with_the_specs_own_quorum():
+    text = ELECTION.replace("quorum(votes)", "2 * size(votes) > size(node)")
+    protocol = api.parse(text + "define quorum(s: set of node): s == node\nsafety all: quorum(node)\n")
+    assert declare_majorities(protocol) is protocol
+
+
+def test_proof_without_a_quorum_keeps_its_encoding():
+    protocol = api.parse(ELECTION.replace("quorum(votes)", "2 * size(votes) > size(node)"))
+    assert rewrite_majorities(protocol) is protocol
+
+
+def test_search_sees_the_tests_inside_a_conditional_definition():
+    text = ELECTION.replace("if role == candidate and t == term:", "if is_expected(t):")
+    protocol = api.parse(text + "define is_expected(t: nat): if role == candidate then t == term else false\n")
+    tested = {show(atom) for atom in list_tested_atoms(protocol, "node")}
+    assert {"role == candidate", "t == term"} <= tested
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("majority", "increment"),
+    [("2 * size(votes) > size(node)", "1"), ("size(node) - size(votes) < size(votes)", "skip")],
+)
+def test_spelling_is_proved_for_any_number_of_nodes(majority, increment, tmp_path):
+    text = ELECTION.replace("quorum(votes)", majority).replace("term + 1", f"term + {increment}")
+    result = api.prove(api.parse(text), sizes=[3, "any"], use_stored=False)
+    assert result.answer == "proved", result.to_text()
+    result.write_certificate(tmp_path / "proof")
+    assert api.recheck(tmp_path / "proof")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("quorum(votes)", "2 * size(votes) >= size(node)"),
+        ("skip: int 1..2):\n    term := term + 1", "skip: int 0..1):\n    term := term + skip"),
+    ],
+    ids=["half is enough", "term may stay"],
+)
+def test_broken_spelling_is_not_proved(old, new):
+    """Without the spec's checks, no counterexample can hide a wrong proof."""
+    text = ELECTION.replace(old, new).replace("check small: 3 nodes, term <= 2\n", "")
+    assert new in text
+    assert api.prove(api.parse(text), sizes=["any"], use_stored=False, search_seconds=30).answer != "proved"
