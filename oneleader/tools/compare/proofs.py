@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.own_clauses import prove_from_stored
@@ -12,6 +13,7 @@ from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import MissingSolverError
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
@@ -38,7 +40,8 @@ def prove_sizes(
     """
     options = ProofOptions((*nodes, None), search_seconds=600.0 if is_required else SEARCH_SECONDS)
     try:
-        proof = prove_from_stored(protocol, options, run)
+        previous = load_previous_invariant(protocol) if is_reuse_enabled() and not run.cache.is_active else ()
+        proof = prove_from_stored(protocol, options, run, previous)
         if proof is None:
             if not is_required and (not is_election_promising(protocol) or is_violated()):
                 return Proofs({})

@@ -6,7 +6,10 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
+from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof.stored_invariants import save_invariant
+from oneleader.tools.compare.proofs import prove_sizes
+from oneleader.tools.compare.result import PROVED
 
 SPEC = """protocol stages
 
@@ -73,3 +76,12 @@ def test_sizes_that_the_previous_invariant_proves_survive_a_search_that_runs_out
     result = api.prove(api.parse(broken_above_three), sizes=[3, 4], search_seconds=1e-9)
     assert result.answer != "proved"
     assert [size.proved for size in result.proof.sizes] == [True, False]
+
+
+def test_comparison_uses_the_previous_invariant():
+    def compare():
+        return prove_sizes(api.parse(SPEC), (2,), DEFAULT_RUN, is_required=False, is_violated=lambda: False).safety
+
+    assert compare() == {}
+    prove(SPEC)
+    assert compare()[2].status == PROVED
