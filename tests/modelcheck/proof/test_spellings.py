@@ -138,3 +138,15 @@ def test_broken_spelling_is_not_proved(old, new):
     text = ELECTION.replace(old, new).replace("check small: 3 nodes, term <= 2\n", "")
     assert new in text
     assert api.prove(api.parse(text), sizes=["any"], use_stored=False, search_seconds=30).answer != "proved"
+
+
+@pytest.mark.slow
+def test_election_in_which_the_collector_appoints_another_node_is_proved():
+    text = ELECTION.replace(
+        "        role := leader\n", "        role := follower\n        send appoint(term) to voter\n"
+    )
+    text += (
+        "message appoint(term: nat)\non appoint(t) from collector if t >= term:\n    term := t\n    role := leader\n"
+    )
+    result = api.prove(api.parse(text), sizes=["any"], use_stored=False)
+    assert result.answer == "proved", result.to_text()

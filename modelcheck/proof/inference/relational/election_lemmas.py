@@ -23,7 +23,15 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_part, substitute_self, walk_nodes
+from oneleader.spec.traversal import (
+    contains_node,
+    find_reads,
+    list_free_locals,
+    substitute_locals,
+    substitute_part,
+    substitute_self,
+    walk_nodes,
+)
 from oneleader.spec.types import BOOL, kind_of
 
 VOTER_IDENTITY = -2700
@@ -46,6 +54,7 @@ class _Tally:
 def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> Iterator[Lemma]:
     """Yield lemmas stating that a quorum has sent the messages that a process has counted, and may have forgotten."""
     yield from _iter_elected_by_lemmas(protocol)
+    yield from _iter_appointment_lemmas(protocol)
     counted = (item for item in inclusions if (item.subject.form, item.witness.form) == (Form.MEMBER, Form.MESSAGE))
     for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
         subject, vote = tally.subject, tally.vote
@@ -128,6 +137,34 @@ def _iter_elected_by_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     for is_quorum in _iter_quorum_tests(protocol, led.bound[0], voters):
         role = "a quorum records the election of every past leader"
         yield Lemma(make_universal_implication([led], [], is_quorum), "election is recorded", role, is_deep=True)
+
+
+def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield lemmas stating that every leader was appointed by a message from the process that counted the votes."""
+    leader = protocol.leader
+    if leader is None:
+        return
+    roles = {name for _, name in find_reads(protocol, leader.condition)}
+    effects = list_effects(protocol)
+    announced = {
+        effect.statement.message
+        for effect in effects
+        if isinstance(effect.statement, ir.Send | ir.Broadcast) and contains_node(effect.tests, ir.Apply)
+    }
+    appointments = {
+        effect.trigger.message
+        for effect in effects
+        if effect.trigger is not None and isinstance(effect.statement, ir.Assign) and effect.statement.variable in roles
+    }
+    (led,) = (fact for fact in list_fact_types(protocol) if fact.form is Form.LED)
+    for message in list_fact_types(protocol, 1):
+        is_appointment = message.form is Form.MESSAGE and message.declared_name in announced & appointments
+        for number in _list_numbers(message) if is_appointment and message.bound[1].type == led.bound[0].type else ():
+            same = conjoin_expressions([equality(message.bound[1], led.bound[0]), equality(number, led.bound[1])])
+            expression = make_universal_implication([led], [], message.quantified(ir.Quantifier.EXISTS, same))
+            yield Lemma(
+                expression, "leader was appointed", f"every past or present leader was sent a {message.declared_name}"
+            )
 
 
 def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
