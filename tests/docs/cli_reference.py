@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 
 import click
@@ -16,30 +17,50 @@ INTRODUCTION = """\
 This page has the same information as `oneleader COMMAND --help`. [Conventions and file formats](formats.md) describes
 exit statuses, durations and JSON output.
 """
+COMMON_OPTION_COUNT = 3
+"""An option is described only once if this many commands share it."""
+
+Row = tuple[str, str, str]
 
 
 def render_cli_reference() -> str:
     parts = [INTRODUCTION, "| Task | Commands |\n|---|---|"]
     for title, names in SECTIONS.items():
         parts.append(f"| {title} | {', '.join(f'[`{name}`](#oneleader-{name})' for name in names)} |")
-    for names in SECTIONS.values():
-        for name in names:
-            parts.extend(_render_command(name, app.commands[name]))
+    commands = {name: app.commands[name] for names in SECTIONS.values() for name in names}
+    counts = Counter(row for command in commands.values() for row in _list_rows(command))
+    common = sorted(row for row, count in counts.items() if count >= COMMON_OPTION_COUNT and row[0].startswith("`-"))
+    parts += ["\n## Common options\n\nEach command lists those of these options that it accepts.\n"]
+    parts.extend(_render_table(common))
+    for name, command in commands.items():
+        parts.extend(_render_command(name, command, common))
     return "\n".join(parts) + "\n"
 
 
-def _render_command(name: str, command: click.Command) -> Iterator[str]:
+def _list_rows(command: click.Command) -> Iterator[Row]:
     context = click.Context(command)
-    usage = " ".join(command.collect_usage_pieces(context))
-    yield f"\n## `oneleader {name}`\n\n```text\noneleader {name} {usage}\n```\n"
-    for paragraph in command.help.split("\n\n"):
-        yield f"```text\n{paragraph[2:]}\n```\n" if paragraph.startswith("\b") else f"{paragraph}\n"
-    if command.params:
-        yield "| Argument or option | Description | Default |\n|---|---|---|"
     for parameter in command.params:
         spelling, text = parameter.line if isinstance(parameter, click.Argument) else parameter.get_help_record(context)
         description, default = re.fullmatch(r"(.*?)(?:  \[(?:default: )?(.*)\])?", text, re.DOTALL).groups("")
-        yield "| " + " | ".join(cell.replace("|", r"\|") for cell in (f"`{spelling}`", description, default)) + " |"
+        yield f"`{spelling}`", description, default
+
+
+def _render_table(rows: list[Row]) -> Iterator[str]:
+    if rows:
+        yield "| Argument or option | Description | Default |\n|---|---|---|"
+    for row in rows:
+        yield "| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |"
+
+
+def _render_command(name: str, command: click.Command, common: list[Row]) -> Iterator[str]:
+    usage = " ".join(command.collect_usage_pieces(click.Context(command)))
+    yield f"\n## `oneleader {name}`\n\n```text\noneleader {name} {usage}\n```\n"
+    for paragraph in command.help.split("\n\n"):
+        yield f"```text\n{paragraph[2:]}\n```\n" if paragraph.startswith("\b") else f"{paragraph}\n"
+    rows = list(_list_rows(command))
+    yield from _render_table([row for row in rows if row not in common])
+    if spellings := [row[0] for row in rows if row in common]:
+        yield f"\n[Common options](#common-options): {', '.join(spellings)}."
     if command.epilog:
         examples = [line.removeprefix("  ") for line in command.epilog.splitlines()[2:]]
         yield "\n".join(["\n```sh", *examples, "```"])
