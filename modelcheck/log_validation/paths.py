@@ -167,13 +167,11 @@ class PathSolver:
     def _interleave(self, model: list[int]) -> list[Edge] | None:
         """Order the chosen edges, lowest counter first. If they wait for each other, forbid that and return None."""
         loops: dict[int, list[int]] = defaultdict(list)
-        exits: dict[int, list[int]] = {}
+        exits: dict[int, list[int]] = defaultdict(list)
         for variable in model[: len(self.edges)]:
             if variable > 0:
-                edge = self.edges[variable - 1]
-                (loops[edge.source] if edge.source == edge.target else exits.setdefault(edge.source, [])).append(
-                    variable
-                )
+                source, target, *_ = self.edges[variable - 1]
+                (loops if source == target else exits)[source].append(variable)
         current = {self.get_vertex(root).node: root for root, start in self._starts.items() if model[start - 1] > 0}
         sent: set[int] = set()
         run: list[Edge] = []

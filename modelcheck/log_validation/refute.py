@@ -187,5 +187,10 @@ def _list_witnesses(cluster: Cluster, node: int, event: Event, level: int) -> li
         return []
     timeline = cluster.timelines[sender]
     end = timeline.find_end(level)
-    undone = [lost for lost in timeline.undone if lost.counter == level]
-    return [*undone[-1:], *timeline.events[max(end - 1, 0) : end + 1]]
+    for lost in reversed(timeline.undone):
+        if lost.counter == level:  # The node may have sent the message, but then it forgot that it had.
+            later = (
+                e for e in timeline.events[:end] if e.line.file == lost.line.file and e.line.number > lost.line.number
+            )
+            return [lost, *[after for after in later if after.counter is not None][:1]]
+    return timeline.events[max(end - 1, 0) : end + 1]
