@@ -147,8 +147,8 @@ def read_fairness(item: syntax.FairnessItem, names: Names, handlers: tuple[Handl
 
 def _read_assumption(part: syntax.AssumptionPart, names: Names, handlers: tuple[Handler, ...]) -> FairnessAssumption:
     words = [word.text for word in part.words]
-    strengths = {item.value: item for item in Strength}
-    kinds = {item.value: item for item in ActionClass}
+    strengths = {strength.value: strength for strength in Strength}
+    kinds = {action_class.value: action_class for action_class in ActionClass}
     known = [CALM, APART, *(f"{strength} {target}" for strength in strengths for target in kinds)]
     if len(words) < 2 or words[0] not in strengths or words[1] not in kinds:
         raise names.report_undeclared("E0507", "fairness assumption", syntax.Word(" ".join(words), part.span), known)
@@ -170,8 +170,8 @@ def _read_assumption(part: syntax.AssumptionPart, names: Names, handlers: tuple[
     valid_names = {
         ActionClass.DELIVERY: list(names.messages),
         ActionClass.TIMEOUT: [timer.name for kind in names.kinds.values() for timer in kind.timers],
-        ActionClass.ACTION: [item.event.name for item in handlers if isinstance(item.event, OnAction)],
-        ActionClass.INPUT: [item.event.name for item in handlers if isinstance(item.event, OnInput)],
+        ActionClass.ACTION: [handler.event.name for handler in handlers if isinstance(handler.event, OnAction)],
+        ActionClass.INPUT: [handler.event.name for handler in handlers if isinstance(handler.event, OnInput)],
     }[target]
     if rest[0].text not in valid_names:
         word = {ActionClass.DELIVERY: "message", ActionClass.TIMEOUT: "timer"}.get(target, target.value)

@@ -242,7 +242,7 @@ def _read_header(file: syntax.File, names: Names) -> tuple[str, str]:
 def _collect_kinds(file: syntax.File, names: Names) -> None:
     """Declare the process types, enumerations and records."""
     kinds = _select_items(file, syntax.ProcessItem)
-    _require_distinct([(item.name.text, item.name.span) for item in kinds], "process type", names)
+    _require_distinct([(kind.name.text, kind.name.span) for kind in kinds], "process type", names)
     for item in kinds:
         _attempt(lambda item=item: reject_reserved_name(item.name, names))  # type: ignore[misc]
         names.ordered[item.name.text] = item.ordered

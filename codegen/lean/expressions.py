@@ -129,7 +129,7 @@ def _translate(expression: ir.Expression, context: Context) -> Text:
         case ir.Arithmetic():
             return _translate_arithmetic(expression, context)
         case ir.OneOf(value, alternatives):
-            return disjunction(*(translate_equality(value, item, context) for item in alternatives))
+            return disjunction(*(translate_equality(value, alternative, context) for alternative in alternatives))
         case ir.Member(element, of_set):
             if not isinstance(element.type, types.OptionType):
                 return translate_membership(of_set, _translate(element, context), context)
@@ -450,7 +450,9 @@ def _translate_in_flight(expression: ir.MessageQuantification, context: Context)
     )
     carried = (substitution.get(item.identity, Text(name)) for name, item in zip(names, locals, strict=True))
     sent = application(context.field("message", expression.message), *carried)
-    return _quantify(expression.quantifier, remaining, sent, conjunction(*(_translate(item, inside) for item in rest)))
+    return _quantify(
+        expression.quantifier, remaining, sent, conjunction(*(_translate(conjunct, inside) for conjunct in rest))
+    )
 
 
 def _apply_one_point_rule(

@@ -447,7 +447,7 @@ def emit_step_constructors(output: HandlerOutput) -> Iterator[str]:
     lean_names = output.lean_names
     after = "remembered " if lean_names.protocol.leader is not None else ""
     for step in output.steps:
-        given = "".join(f" ({item.name} : {item.type})" for item in step.parameters)
+        given = "".join(f" ({parameter.name} : {parameter.type})" for parameter in step.parameters)
         state = f"({after}({step.state}))" if after else f"({step.state})"
-        signature = " → ".join((*(item.parenthesize_below(3) for item in step.conditions), f"Step s {state}"))
+        signature = " → ".join((*(condition.parenthesize_below(3) for condition in step.conditions), f"Step s {state}"))
         yield f"  | {step.name}{given} :\n      {signature}"

@@ -231,10 +231,14 @@ def _is_as_typed(value: ir.Expression, protocol: Protocol) -> bool:
         case ir.Apply(definition):
             return _is_as_typed(protocol.definition(definition).body, protocol)
         case ir.Local(identity):
-            if any(item.identity == identity for definition in protocol.definitions for item in definition.parameters):
+            if any(
+                parameter.identity == identity
+                for definition in protocol.definitions
+                for parameter in definition.parameters
+            ):
                 return False
             steps = walk_nodes(protocol.routines)
-            named = (item.value for item in steps if isinstance(item, ir.Let) and item.local.identity == identity)
+            named = (step.value for step in steps if isinstance(step, ir.Let) and step.local.identity == identity)
             return all(_is_as_typed(item, protocol) for item in named)
         case ir.Conditional(_, yes, no):
             return _is_as_typed(yes, protocol) and _is_as_typed(no, protocol)
@@ -367,5 +371,6 @@ def _iter_changed_fields(
 def may_fail(protocol: Protocol) -> bool:
     """Return whether any handler or procedure may fail, including procedures that are never called."""
     return any(
-        FAILED in _iter_changed_fields(item.body, protocol, protocol.kind(item.kind)) for item in protocol.routines
+        FAILED in _iter_changed_fields(routine.body, protocol, protocol.kind(routine.kind))
+        for routine in protocol.routines
     )

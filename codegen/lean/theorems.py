@@ -35,9 +35,9 @@ def emit_theorems(
 ) -> Iterator[str]:
     """Yield the definition of the invariant and the theorems about it."""
     lean_names = output.lean_names
-    clauses = [item for item in of_states if item.is_clause or advice.clauses is None or item.key in advice.clauses]
+    clauses = [claim for claim in of_states if claim.is_clause or advice.clauses is None or claim.key in advice.clauses]
     yield f"structure Invariant (s : {lean_names.state}) : Prop where"
-    yield from (f"  {item.name} : {item.name} s" for item in clauses)
+    yield from (f"  {clause.name} : {clause.name} s" for clause in clauses)
     yield ""
     for kind, name in output.field_theorems.items():
         parts = [f"seen ({item})" for item in _list_process_terms(lean_names, kind)]
@@ -57,18 +57,18 @@ def emit_theorems(
         yield f'macro "keep_{item.name}" held:ident : tactic => `(tactic| first'
         yield f"  | (have same := Invariant.{item.name} $held; exact same)"
         yield f"  | ({_introduce_hypotheses(output, given, '$held')}; {_build_proof(output, item, given)}))"
-    paths = ", ".join(item for item in output.names if item not in output.queries)
+    paths = ", ".join(name for name in output.names if name not in output.queries)
     yield 'macro "keep_each_clause" held:ident : tactic => `(tactic| ('
     yield f"  (try simp only [{paths}])"
-    each = ",\n    ".join(f"by keep_{item.name} $held" for item in clauses)
+    each = ",\n    ".join(f"by keep_{clause.name} $held" for clause in clauses)
     yield f"  (repeat' split) <;> exact ⟨\n    {each}⟩))"
     yield ""
-    initial_proofs = ",\n   ".join(f"by {_build_proof(output, item, (), paths)}" for item in clauses)
+    initial_proofs = ",\n   ".join(f"by {_build_proof(output, clause, (), paths)}" for clause in clauses)
     yield f"theorem the_beginning_has_it : Invariant (beginning : {lean_names.state}) :="
     yield f"  ⟨{initial_proofs}⟩"
     yield ""
     for step in output.steps:
-        given_to = "".join(f" ({item.name} : {item.type})" for item in step.parameters)
+        given_to = "".join(f" ({parameter.name} : {parameter.type})" for parameter in step.parameters)
         when = "".join(f" (h{format_subscript(i)} : {item.text})" for i, item in enumerate(step.conditions, 1))
         yield f"theorem {step.name}_keeps_it (s : {lean_names.state}) (held : Invariant s){given_to}{when} :"
         yield f"    Invariant {emit_next_state(lean_names, step)} := by"
@@ -82,7 +82,7 @@ def emit_theorems(
     for step in output.steps:
         names = " ".join(
             (
-                *(item.name for item in step.parameters),
+                *(parameter.name for parameter in step.parameters),
                 *(f"h{format_subscript(i)}" for i, _ in enumerate(step.conditions, 1)),
             )
         )
@@ -171,7 +171,9 @@ def _select_hypotheses(
     # leader history therefore needs the clause that current leaders are recorded.
     reads_history = ("led",) in lean_names.fields and f"s.{lean_names.fields['led',]} " in claim.formula.text
     return tuple(
-        item for item in clauses if item.key in uses or item.is_type or (reads_history and item.key == RECORDED)
+        clause
+        for clause in clauses
+        if clause.key in uses or clause.is_type or (reads_history and clause.key == RECORDED)
     )
 
 

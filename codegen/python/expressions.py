@@ -92,7 +92,7 @@ def _translate(expression: ir.Expression, names: Names) -> tuple[str, int]:
             level = PRODUCT if operator.notation is ir.Notation.PRODUCT else SUM
             return f"{translate(left, level)} {operator.value} {translate(right, level + 1)}", level
         case ir.OneOf(value, alternatives):
-            among = ", ".join(translate(item) for item in alternatives)
+            among = ", ".join(translate(alternative) for alternative in alternatives)
             return f"{translate(value, UNION)} in ({among}{',' if len(alternatives) == 1 else ''})", COMPARED
         case ir.Member(element, inside):
             return f"{translate(element, UNION)} in {translate(inside, UNION)}", COMPARED

@@ -257,7 +257,7 @@ def _wrap_paragraph(paragraph: list[str]) -> Iterator[str]:
     if paragraph[0].startswith(" "):
         yield from paragraph
     elif paragraph[0].startswith("- "):
-        yield from (fill_docstring(item, QUOTE_COLUMNS, indent="  ") for item in paragraph)
+        yield from (fill_docstring(line, QUOTE_COLUMNS, indent="  ") for line in paragraph)
     else:
         yield fill_docstring(" ".join(paragraph), QUOTE_COLUMNS)
 

@@ -85,7 +85,7 @@ def export_induction_check(instance: Instance, symmetry: bool = False) -> Induct
         on_links={link: new(f"Message_on_{link}") for link in module.links.values()},
     )
     sets = _build_domains(module, names)
-    conjuncts = [_Conjunct(item.name, _find_variables_read(item, module)) for item in export.stated]
+    conjuncts = [_Conjunct(invariant.name, _find_variables_read(invariant, module)) for invariant in export.stated]
     recorded = ""
     if module.led:
         conjuncts.append(_Conjunct(names.recorded, _find_leadership_variables(module) | {module.led}))
@@ -102,7 +102,7 @@ def export_induction_check(instance: Instance, symmetry: bool = False) -> Induct
         *_define_message_sets(module, names),
         "\\* The type invariant, within the bounds.\nTypeOK ==\n"
         + "".join(f"  /\\ {variable} \\in {values}\n" for variable, values in sets.items()),
-        *(item.definition for item in export.stated),
+        *(invariant.definition for invariant in export.stated),
         recorded,
         *(f"\\* This holds by construction.\n{operator} == {text}\n" for operator, text, _ in counted),
         *(definition for _, definition in export.steps),
@@ -113,7 +113,7 @@ def export_induction_check(instance: Instance, symmetry: bool = False) -> Induct
         export.symmetry,
     ]
     constants = format_constants(module)
-    invariants = ["INVARIANTS", "  TypeOK", *(f"  {item.text}" for item in conjuncts), f"  {names.inductive}"]
+    invariants = ["INVARIANTS", "  TypeOK", *(f"  {conjunct.text}" for conjunct in conjuncts), f"  {names.inductive}"]
     symmetric = ["SYMMETRY Symmetry"] if export.symmetry else []
     steps = ["PROPERTIES", *(f"  {item}" for item, _ in export.steps)] if export.steps else []
     start = ["INIT Init", f"NEXT {names.stay}", *constants, *invariants, *symmetric, "CHECK_DEADLOCK FALSE"]

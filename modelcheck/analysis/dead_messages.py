@@ -259,11 +259,13 @@ class _ReceiverAnalysis:
         self.first = Name(kind, 0)
         self.unchanged = {name: Placeholder(position) for position, name in enumerate((*self.variables, SELF))}
         handlers = [handler for handler in model.protocol.handlers if handler.kind == kind]
-        self.starting = self._memoize_handlers([(item, ()) for item in handlers if isinstance(item.event, ir.OnStart)])
+        self.starting = self._memoize_handlers(
+            [(handler, ()) for handler in handlers if isinstance(handler.event, ir.OnStart)]
+        )
         self.own = [
-            self._memoize_local_event(item)
-            for item in handlers
-            if not isinstance(item.event, ir.OnMessage | ir.OnStart)
+            self._memoize_local_event(handler)
+            for handler in handlers
+            if not isinstance(handler.event, ir.OnMessage | ir.OnStart)
         ]
         self.receiving = {m.name: self._memoize_message(m.name) for m in model.protocol.messages if m.receiver == kind}
 

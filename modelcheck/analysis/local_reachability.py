@@ -148,7 +148,9 @@ class _ModularAnalysis:
                         )
                 case event if handler.kind == name.kind:
                     parameters = event.parameters if isinstance(event, OnInput) else ()
-                    for arguments in product(*(enumerate_values(self.model, item.type) for item in parameters)):
+                    for arguments in product(
+                        *(enumerate_values(self.model, parameter.type) for parameter in parameters)
+                    ):
                         bound = {p.identity: a for p, a in zip(parameters, arguments, strict=True)}
                         yield from self._run_handlers([handler], replace(run, locals=bound))
                 case OnTimeout() | OnInput() | OnAction():

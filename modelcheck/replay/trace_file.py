@@ -237,14 +237,14 @@ def _build_stays_model(file: File, rest: RestPart, protocol: Protocol) -> Model:
 
     name = file.shows.property if file.shows is not None else ""
     claim = next(
-        (item for item in protocol.properties if item.name == name and item.kind is ir.PropertyKind.STAYS), None
+        (claim for claim in protocol.properties if claim.name == name and claim.kind is ir.PropertyKind.STAYS), None
     )
     if claim is None:
         raise TraceError(f"`at_rest` is only valid for a `stays` property, and `{name}` is not one")
     timing = str(protocol.timing) if protocol.timing is not None else None
     base_model = _build_model(msgspec.structs.replace(file, timed=timing), protocol)
     for spared in iter_protected_quorums(base_model, claim):
-        if [str(item) for item in spared] == rest.heard:
+        if [str(name) for name in spared] == rest.heard:
             return build_stays_model(base_model, claim, spared, history=True)
     raise TraceError(
         f"`at_rest`: expected a process and a minimal quorum with it, not {', '.join(rest.heard) or 'an empty list'}"

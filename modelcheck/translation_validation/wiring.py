@@ -80,7 +80,7 @@ def _is_enumeration(value: ast.expr) -> bool:
         case ast.Subscript(ast.Name("Literal"), ast.Constant(str())):
             return True
         case ast.Subscript(ast.Name("Literal"), ast.Tuple(values)):
-            return all(isinstance(item, ast.Constant) and isinstance(item.value, str) for item in values)
+            return all(isinstance(value, ast.Constant) and isinstance(value.value, str) for value in values)
         case _:
             return False
 
@@ -165,7 +165,7 @@ def _check_now(now: ast.ClassDef, names: Names) -> Iterator[str]:
                 pass
             case ast.Assign([ast.Name("__slots__")], ast.Tuple(values)):
                 actual.append("__slots__")
-                slots = [item.value if isinstance(item, ast.Constant) else None for item in values]
+                slots = [value.value if isinstance(value, ast.Constant) else None for value in values]
                 if sorted(map(str, slots)) != sorted({"everyone", *names.variables}):
                     yield "the slots of `Now` are not the variables of the process"
             case ast.FunctionDef(name):

@@ -82,11 +82,11 @@ def instantiate_obligation(setting: Setting, obligation: Obligation) -> tuple[tu
     if unit is not None:
         meanings |= {POST_STATE_PREFIX + name: changed.at for name, changed in unit.changes.items()}
     negated_goals = [negate_goals(obligation.goals).formula, *([unit.enabled] if unit is not None else [])]
-    hypotheses = (item.formula for item in obligation.hypotheses)
+    hypotheses = (hypothesis.formula for hypothesis in obligation.hypotheses)
     return instantiate_quantifiers(
         setting,
-        [unfold_definitions(item, meanings) for item in negated_goals],
-        [unfold_definitions(item, meanings) for item in hypotheses],
+        [unfold_definitions(goal, meanings) for goal in negated_goals],
+        [unfold_definitions(hypothesis, meanings) for hypothesis in hypotheses],
     )
 
 

@@ -198,7 +198,7 @@ def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Ite
     if text == original:
         return
     prefixes = [original.rstrip("\n") + f"\n\n{heading}\n" for heading in (INFERRED_HEADING, USER_CLAUSES_HEADING)]
-    prefix = next((item for item in prefixes if text.startswith(item)), None)
+    prefix = next((prefix for prefix in prefixes if text.startswith(prefix)), None)
     if prefix is None:
         yield "proof.elect does not begin with the text of spec.elect"
         return
@@ -211,11 +211,12 @@ def verify_only_invariants_added(original: str, with_invariant: Protocol) -> Ite
         return
     before = check(Source("spec.elect", original))[0]
     stripped = replace(
-        with_invariant, properties=tuple(item for item in with_invariant.properties if item.span.line <= lines)
+        with_invariant, properties=tuple(claim for claim in with_invariant.properties if claim.span.line <= lines)
     )
     # A clause may bring in the built-in majority. Any other new definition of a quorum would change what is claimed.
     defines_quorum = any(
-        item.name.partition(":")[0] == QUORUM and item.span.line > lines for item in with_invariant.definitions
+        definition.name.partition(":")[0] == QUORUM and definition.span.line > lines
+        for definition in with_invariant.definitions
     )
     keeps_definitions = set(map(_renumber_locals, before.definitions)) <= set(
         map(_renumber_locals, with_invariant.definitions)

@@ -324,7 +324,9 @@ def _check_refutations(
     """Check the DRUP refutations of one size against rebuilt clauses."""
     # A title is only a comment in the clauses, but it is part of their hash, so use the wording of the author.
     titles = {
-        f"{item.name}.{goal.name}": f"{item.title}: {goal.name}" for item in size.obligations for goal in item.goals
+        f"{obligation.name}.{goal.name}": f"{obligation.title}: {goal.name}"
+        for obligation in size.obligations
+        for goal in obligation.goals
     }
     rebuilt = iter_propositional_goals(setting, group.told.invariant, size.uses)
     known = {goal: (titles.get(goal, title), item) for goal, title, item in rebuilt}

@@ -59,7 +59,7 @@ def _instantiate(
             return visit(part.arguments[0], not asserted, used)
         case "and" | "or":
             join = all_of if (part.operator == "and") is asserted else some_of
-            return join((item, asserted) for item in part.arguments)
+            return join((argument, asserted) for argument in part.arguments)
         case "=>":
             condition, consequence = part.arguments
             return (some_of if asserted else all_of)(((condition, not asserted), (consequence, asserted)))
@@ -72,7 +72,9 @@ def _instantiate(
         case "forall" | "exists":
             *bound, body = part.arguments
             if (part.operator == "forall") is asserted:
-                ranges = [(item, _select_relevant_numbers(item, body, numbers[item.sort])) for item in bound]
+                ranges = [
+                    (variable, _select_relevant_numbers(variable, body, numbers[variable.sort])) for variable in bound
+                ]
                 return all_of((item, asserted) for item in _iter_instances(body, ranges))
             chosen = {variable: skolem(variable.sort, used + i) for i, variable in enumerate(bound)}
             return visit(substitute(body, chosen), asserted, used + len(bound))

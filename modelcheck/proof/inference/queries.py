@@ -69,13 +69,13 @@ class WorldQueries:
 
     def core(self, wrong: list[int], supposed: Iterable[InvariantPart]) -> set[InvariantPart] | None:
         """Return the parts in an unsat core that rules out the violation, or None if all of them do not suffice."""
-        parts = {self._selector(item): item for item in supposed}
+        parts = {self._selector(hypothesis): hypothesis for hypothesis in supposed}
         known = self._cores.setdefault(tuple(wrong), [])
         core = next((item for item in reversed(known) if item <= parts.keys()), None)
         if core is None and (core := self.world.core([*wrong, *parts])) is not None:
             core &= parts.keys()
             known.append(core)
-        return None if core is None else {parts[item] for item in core}
+        return None if core is None else {parts[member] for member in core}
 
     def broken(self, part: InvariantPart) -> int:
         """Return the literal that a part is false after the step."""

@@ -76,13 +76,13 @@ class InvariantSearch:
         source = create_source(settings, singletons, reduced is None, run)
         run.report(f"sampled {source.sample_count} reachable states to rule out candidate clauses")
         lemmas = list(source.lemmas)
-        names = [item.name for item in list_state_properties(first) if item.name != MINORITY_CANNOT_ELECT]
+        names = [claim.name for claim in list_state_properties(first) if claim.name != MINORITY_CANNOT_ELECT]
         if reduced is not None:
             lemmas.append(make_token_bound(original, reduced))
             names.remove(ONE_LEADER_PER_TOKEN)
         tried: list[InvariantPart] = [*lemmas, *names]
-        self._state_goals = [item.name for item in list_state_goals(first) if item.name in names]
-        goals = [*self._state_goals, *(item.name for item in list_step_goals(first)), FAILURE]
+        self._state_goals = [goal.name for goal in list_state_goals(first) if goal.name in names]
+        goals = [*self._state_goals, *(goal.name for goal in list_step_goals(first)), FAILURE]
         numbered = {item: at - len(tried) for at, item in enumerate(tried)}
         self._backward = BackwardSearch(source, numbered, list(map(Goal, goals)), run)
         self._cache_key, self._shared = (

@@ -132,7 +132,7 @@ class State:
     ) -> int:
         sign = 1 if quantifier is ir.Quantifier.EXISTS else -1
         all_of = self.world.clauses.all_of
-        names = [item.identity for item in bound]
+        names = [variable.identity for variable in bound]
         # Merge facts that differ only in fields the body ignores, such as the receiver.
         relevant = [at for at, item in enumerate(names) if item in self._shape_of(body)[1]]
         alike: dict[tuple[Symbolic, ...], list[int]] = {}
@@ -178,7 +178,7 @@ class State:
             case _:
                 return tuple(dict.fromkeys(item.identity for item in find_nodes(expression, ir.Local)))
         free = dict.fromkeys(item for part in parts for item in self._shape_of(part)[1])
-        return tuple(item for item in free if all(item != local.identity for local in bound))
+        return tuple(identity for identity in free if all(identity != local.identity for local in bound))
 
     def _everyone(self, process: ir.Local) -> tuple[Term, ...]:
         return self.world.setting.processes[kind_of(process.type)]

@@ -42,9 +42,9 @@ def declare_part(
 ) -> ClauseDeclaration:
     """Build the declaration of a part of an invariant, with a name that is neither in `taken` nor in the spec."""
     unusable = {*taken, *RESERVED, *BUILT_IN, *STANDARD_PROPERTIES, LEADERS_ARE_RECORDED, MINORITY_CANNOT_ELECT}
-    unusable |= {item.name for item in protocol.properties} | {item.name for item in protocol.messages}
-    unusable |= {item.name for kind in protocol.kinds for item in kind.variables}
-    unusable |= {item.name for item in protocol.definitions}
+    unusable |= {claim.name for claim in protocol.properties} | {message.name for message in protocol.messages}
+    unusable |= {variable.name for kind in protocol.kinds for variable in kind.variables}
+    unusable |= {definition.name for definition in protocol.definitions}
     stem, role = describe_part(part)
     name = next(name for name in chain([stem], (f"{stem}_{number}" for number in count(2))) if name not in unusable)
     if isinstance(part, Candidate):

@@ -32,7 +32,7 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     requests = {fact.declared_name: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
     collected = list_collected_messages(protocol)
     derived: list[Fact] = []
-    for fact in (item for item in facts if item.form is Form.MESSAGE):
+    for fact in (fact for fact in facts if fact.form is Form.MESSAGE):
         tested = _list_tested_fields(protocol, fact, effects)
         for send in effects:
             if not isinstance(send.statement, Send | Broadcast) or send.statement.message != fact.declared_name:

@@ -55,7 +55,11 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
     """Yield lemmas stating that a quorum has sent the messages that a process has counted, and may have forgotten."""
     yield from _iter_elected_by_lemmas(protocol)
     yield from _iter_appointment_lemmas(protocol)
-    counted = (item for item in inclusions if (item.subject.form, item.witness.form) == (Form.MEMBER, Form.MESSAGE))
+    counted = (
+        inclusion
+        for inclusion in inclusions
+        if (inclusion.subject.form, inclusion.witness.form) == (Form.MEMBER, Form.MESSAGE)
+    )
     for tally in dict.fromkeys(tally for inclusion in counted for tally in _iter_tallies(protocol, inclusion)):
         subject, vote = tally.subject, tally.vote
         owner = subject.bound[0]
@@ -89,8 +93,8 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             isinstance(part, ir.Read) and part.variable == members.declared_name for part in walk_nodes(effect.tests)
         )
     ]
-    sent = {item.message for item in consequences if isinstance(item, ir.Send | ir.Broadcast)}
-    assigned = {item.variable for item in consequences if isinstance(item, ir.Assign)}
+    sent = {consequence.message for consequence in consequences if isinstance(consequence, ir.Send | ir.Broadcast)}
+    assigned = {consequence.variable for consequence in consequences if isinstance(consequence, ir.Assign)}
     votes = [
         fact for fact in list_all_fact_types(protocol, 1) if (fact.name, fact.flags) == (witness.name, witness.flags)
     ]
@@ -104,7 +108,9 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             for tie in inclusion.ties[1:]
         }
         if subject.form is Form.PROCESS:
-            for column in (item for item in subject.columns if isinstance(item, ir.Read) and item.variable in assigned):
+            for column in (
+                column for column in subject.columns if isinstance(column, ir.Read) and column.variable in assigned
+            ):
                 for value in list_mode_values(column):
                     yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
         elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.declared_name in sent):
@@ -174,7 +180,7 @@ def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     for effect in effects:
         if isinstance(effect.statement, ir.Assert) and effect.trigger is not None:
             trigger = effect.trigger
-            fact = next(item for item in facts if item.form is Form.MESSAGE and item.declared_name == trigger.message)
+            fact = next(fact for fact in facts if fact.form is Form.MESSAGE and fact.declared_name == trigger.message)
             fields: dict[ir.Local, ir.Expression] = dict(
                 zip((trigger.sender, *trigger.parameters), (fact.bound[0], *fact.bound[2:]), strict=True)
             )

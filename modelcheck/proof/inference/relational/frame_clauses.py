@@ -229,7 +229,7 @@ def _generate_lemmas(
 ) -> list[lemmas.Lemma]:
     """Return the candidate lemmas that hold in the samples."""
     busy = sorted(
-        (item for item in samples if any(item.sent.values())), key=lambda item: -sum(map(len, item.sent.values()))
+        (sample for sample in samples if any(sample.sent.values())), key=lambda item: -sum(map(len, item.sent.values()))
     )
     checked = busy[: len(busy) // 2 : len(busy) // (2 * effort.lemma_samples) + 1]
     if lemmas.has_paxos_acceptors(protocol):
@@ -237,7 +237,7 @@ def _generate_lemmas(
     else:
         inclusions = list(find_inclusions(protocol, tables))
         unchecked = [*iter_quorum_lemmas(protocol, inclusions), *iter_constant_lemmas(protocol)]
-        mined = [item.lemma for item in inclusions]
+        mined = [inclusion.lemma for inclusion in inclusions]
     return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
 
 

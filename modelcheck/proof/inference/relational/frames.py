@@ -95,10 +95,10 @@ class Frame:
             return np.fromiter(numbers, dtype=np.int32)
 
         return (
-            array(encode_table_value(item.value, item.type) for item in self.constants),
-            array(item.left for item in self.literals),
-            array(item.right for item in self.literals),
-            array(item.orderings for item in self.literals),
+            array(encode_table_value(constant.value, constant.type) for constant in self.constants),
+            array(literal.left for literal in self.literals),
+            array(literal.right for literal in self.literals),
+            array(literal.orderings for literal in self.literals),
         )
 
     def false_in(self, tables: Tables) -> Truths:
@@ -213,7 +213,7 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
 def _make_frame(
     facts: tuple[Fact, ...], joined: int | None, numbers: Sequence[int], ordered: Collection[Type]
 ) -> Frame:
-    columns = [item for fact in facts for item in fact.columns]
+    columns = [column for fact in facts for column in fact.columns]
     width = len(facts[0].columns)
     fixed = {place * width + at for place, fact in enumerate(facts) for at, _ in fact.flags}
     pairs = product(range(width), range(width, len(columns))) if len(facts) > 1 else combinations(range(width), 2)

@@ -165,7 +165,7 @@ def _find_computed_ballots(protocol: Protocol) -> list[tuple[str, tuple[ir.Expre
                 continue
             if comparison_sort(value.type) != WIDE or contains_node(value, ir.Read):
                 continue
-            ways = product(*(range(ranges[item].low, ranges[item].high + 1) for item in inputs))
+            ways = product(*(range(ranges[local].low, ranges[local].high + 1) for local in inputs))
             filled = (
                 {item: ir.Constant(constant, NAT) for item, constant in zip(inputs, way, strict=True)} for way in ways
             )

@@ -17,10 +17,10 @@ def iter_definition_atoms(protocol: Protocol, processes: tuple[Local, ...]) -> I
         types = [parameter.type for parameter in definition.parameters]
         if definition.kind is None or definition.body.type != BOOL or len(types) > 1:
             continue
-        if not all(isinstance(item, ProcessType) for item in types):
+        if not all(isinstance(type_, ProcessType) for type_ in types):
             continue
         for process, *arguments in product(processes, repeat=1 + len(types)):
-            if kind_of(process.type) == definition.kind and [item.type for item in arguments] == types:
+            if kind_of(process.type) == definition.kind and [argument.type for argument in arguments] == types:
                 applied = Apply(definition.name, process, tuple(arguments), BOOL)
                 yield Atom(applied, tuple(dict.fromkeys((process, *arguments))), _DefinitionTest(applied).holds)
 

@@ -204,12 +204,15 @@ def _sample_states(setting: Setting, count: int) -> list[Sample]:
 def _list_numbers(protocol: Protocol, clocks: frozenset[str]) -> list[int]:
     """Return the small numbers, and those next to the other constants of a spec. Clocks have their own values."""
     variables = tuple(
-        item for kind in protocol.kinds for item in kind.variables if f"{kind.name}.{item.name}" not in clocks
+        variable
+        for kind in protocol.kinds
+        for variable in kind.variables
+        if f"{kind.name}.{variable.name}" not in clocks
     )
     code = protocol.handlers, protocol.procedures, protocol.definitions, protocol.properties
     constants = {item.value for item in walk_nodes(code) if isinstance(item, Constant) and is_number(item.type)}
-    constants |= {item.initial for item in variables if is_number(item.type)}
+    constants |= {variable.initial for variable in variables if is_number(variable.type)}
     ranges = list(find_nodes((variables, protocol.messages), IntType))
-    constants |= {bound for item in ranges for bound in (item.low, item.high)}
-    others = (item for item in constants if isinstance(item, int) and item not in SMALL_NUMBERS[:-1])
-    return sorted({*SMALL_NUMBERS, *(item + offset for item in others for offset in (-1, 0, 1))})
+    constants |= {bound for int_type in ranges for bound in (int_type.low, int_type.high)}
+    others = (constant for constant in constants if isinstance(constant, int) and constant not in SMALL_NUMBERS[:-1])
+    return sorted({*SMALL_NUMBERS, *(constant + offset for constant in others for offset in (-1, 0, 1))})
