@@ -152,6 +152,7 @@ MOVED_MODULES = {
     "modelcheck.proof.find.backwards": "modelcheck.proof.inference.backward_search",
     "modelcheck.proof.find.candidate_clauses": "modelcheck.proof.inference.templates.grounding",
     "modelcheck.proof.find.candidates": "modelcheck.proof.inference.templates.shapes",
+    "modelcheck.proof.find.deadline": "modelcheck.base.run",
     "modelcheck.proof.find.defined_atoms": "modelcheck.proof.inference.templates.defined_atoms",
     "modelcheck.proof.find.facts": "modelcheck.proof.inference.relational",
     "modelcheck.proof.find.facts.any_quorums": "modelcheck.proof.inference.any_quorums",
