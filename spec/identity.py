@@ -298,8 +298,8 @@ class _BodyEncoder:
                 return ["self"]
             case ir.Read(process, variable):
                 return ["read", write(process), variable]
-            case ir.Entry(type_, key):
-                return ["entry", write(type_), write(key)]
+            case ir.Entry(mapping, key):
+                return ["entry", write(mapping), write(key)]
             case ir.Not(operand):
                 return ["not", write(operand)]
             case ir.Logical(connective, left, right):
@@ -310,8 +310,8 @@ class _BodyEncoder:
                 return [operator.value, write(left), write(right)]
             case ir.OneOf(value, alternatives):
                 return ["one of", write(value), self._encode_all(alternatives)]
-            case ir.Member(element, type_):
-                return ["member", write(element), write(type_)]
+            case ir.Member(element, members):
+                return ["member", write(element), write(members)]
             case ir.Subset(left, right):
                 return ["subset", write(left), write(right)]
             case ir.SetOf(elements):
@@ -322,8 +322,8 @@ class _BodyEncoder:
                 return ["filtered", write(domain), self.local(variable), write(condition)]
             case ir.SetOperation(operator, left, right):
                 return [f"set {operator.value}", write(left), write(right)]
-            case ir.Size(type_):
-                return ["size", write(type_)]
+            case ir.Size(members):
+                return ["size", write(members)]
             case ir.Quantification(quantifier, variable, domain, body):
                 return [quantifier.value, write(domain), self.local(variable), write(body)]
             case ir.Conditional(condition, yes, no):

@@ -209,9 +209,9 @@ def _read(expression: ir.Expression, kind: str, flows: _FlowGraph) -> Place | No
             _read(process, kind, flows)
             owner = str(getattr(process.type, "kind", kind))
             return ("variable", owner, variable) if is_number(_element_type(expression.type)) else None
-        case ir.Entry(type_, key):
+        case ir.Entry(mapping, key):
             _read(key, kind, flows)
-            return _read(type_, kind, flows)
+            return _read(mapping, kind, flows)
         case ir.Next(operand):
             return _read(operand, kind, flows)
         case ir.Compare(_, left, right):

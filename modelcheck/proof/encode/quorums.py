@@ -121,8 +121,8 @@ def _make_expanded_renderer(setting: Setting, kind: str, definition: ir.Definiti
 def encode_set_predicate(setting: Setting, definition: ir.Definition, inside: tuple[Term, ...]) -> Term:
     """Encode a predicate on one set over the membership bits `inside`. All sizes must be fixed."""
     parameter = definition.parameters[0]
-    type_ = from_columns(setting, inside, parameter.type)
-    return encode_condition(definition.body, Scope(setting, base_view(setting), None, {parameter.identity: type_}))
+    members = from_columns(setting, inside, parameter.type)
+    return encode_condition(definition.body, Scope(setting, base_view(setting), None, {parameter.identity: members}))
 
 
 def _collect_kinds(setting: Setting, definition: ir.Definition) -> frozenset[str]:
