@@ -9,6 +9,9 @@ The model is timed, since a timer could otherwise fire while its process is stil
 maximum message delay. Links are FIFO, like connections, regardless of the spec's network. No inputs occur, because the
 application may legitimately ask for another leader.
 
+The *spared* processes are the process that the property is about, followed by the rest of its quorum. A *seed* is the
+steady state that represents one bottom SCC.
+
 The steady states are found up to symmetry, and with messages arriving before a timer fires or time advances. The steady
 states themselves, and everything after them, are explored in full.
 """
@@ -119,7 +122,7 @@ class _SeedFinder:
     claim: Property
     limits: Limits
 
-    def add_seeds(self, after: Graph) -> tuple[list[list[Successor]], frozenset[str]]:
+    def add_seeds(self, faulty_graph: Graph) -> tuple[list[list[Successor]], frozenset[str]]:
         """Add the seeds to an empty graph. Return the path to each of them, and the bounds that blocked steps."""
         paths: list[list[Successor]] = []
         explorer, prepared = self.compiled.explorer, self.compiled.model
@@ -136,15 +139,15 @@ class _SeedFinder:
                 taken = _follow_path(prepared, start, path[1:], calm)
                 state = taken[-1].state if taken else start
                 assert state is not None
-                for to in self._list_permutations(state):
-                    named = explorer.encode(permute_state(prepared, state, to))
-                    if after.find(after.canonicalise(named)) is not None:
+                for permutation in self._list_permutations(state):
+                    candidate = explorer.encode(permute_state(prepared, state, permutation))
+                    if faulty_graph.find(faulty_graph.canonicalise(candidate)) is not None:
                         continue
-                    rests, beyond = self._check_steady(named)
-                    bounds |= beyond
-                    if rests:
-                        after.add(named)
-                        paths.append([permute_successor(prepared, step, to) for step in taken])
+                    is_steady, blocking_bounds = self._check_steady(candidate)
+                    bounds |= blocking_bounds
+                    if is_steady:
+                        faulty_graph.add(candidate)
+                        paths.append([permute_successor(prepared, step, permutation) for step in taken])
             return paths, bounds
 
     def _list_permutations(self, state: State) -> Iterator[dict[str, tuple[int, ...]]]:
@@ -154,47 +157,49 @@ class _SeedFinder:
         """
         prepared, seen = self.compiled.model, set()
         subject, *others = prepared.spared
-        for to in list_permutations(prepared):
-            begun = permute_given_values(prepared, to)
-            if (begun.given, find_founder_variables(begun.protocol)) != (
+        for permutation in list_permutations(prepared):
+            permuted_model = permute_given_values(prepared, permutation)
+            if (permuted_model.given, find_founder_variables(permuted_model.protocol)) != (
                 prepared.given,
                 find_founder_variables(prepared.protocol),
             ):
                 continue  # a process that starts differently is checked separately
-            old = {Name(kind, new): number for kind, names in to.items() for number, new in enumerate(names)}
-            choice = old[subject], frozenset((name.kind, old[name]) for name in others)
+            old_numbers = {
+                Name(kind, new): number for kind, names in permutation.items() for number, new in enumerate(names)
+            }
+            choice = old_numbers[subject], frozenset((name.kind, old_numbers[name]) for name in others)
             if choice not in seen and reference.is_true(
-                prepared, self.claim, subject, permute_state(prepared, state, to)
+                prepared, self.claim, subject, permute_state(prepared, state, permutation)
             ):
                 seen.add(choice)
-                yield to
+                yield permutation
 
     def _check_steady(self, words: tuple[int, ...]) -> tuple[bool, frozenset[str]]:
         """Return whether a state is steady with the condition always true, and the bounds that leave this open."""
-        with open_graph(self.compiled, self.limits, symmetric=False, rebasing=False) as rest:
-            rest.add(words)
-            rest.explore(Phase.CALM)
-            if not evaluate_goal(rest, 0, self.compiled.model.spared[0].number).all():
+        with open_graph(self.compiled, self.limits, symmetric=False, rebasing=False) as graph:
+            graph.add(words)
+            graph.explore(Phase.CALM)
+            if not evaluate_goal(graph, 0, self.compiled.model.spared[0].number).all():
                 return False, frozenset()
-            number, _, _ = compute_components(copy_edges(rest), np.ones(len(rest), np.bool_))
-            return number == 1 and not rest.bounds, rest.bounds
+            component_count, _, _ = compute_components(copy_edges(graph), np.ones(len(graph), np.bool_))
+            return component_count == 1 and not graph.bounds, graph.bounds
 
 
 def _find_bottom_states(calm: Graph) -> list[int]:
     """Return the first state of each bottom SCC."""
     edges = copy_edges(calm)
-    number, component, within = compute_components(edges, np.ones(len(calm), np.bool_))
-    left = np.zeros(number, np.bool_)
-    left[component[edges.origin[~within]]] = True
+    component_count, component, is_internal_edge = compute_components(edges, np.ones(len(calm), np.bool_))
+    has_exit = np.zeros(component_count, np.bool_)
+    has_exit[component[edges.origin[~is_internal_edge]]] = True
     _, first = np.unique(component, return_index=True)
-    return sorted(first[~left].tolist())
+    return sorted(first[~has_exit].tolist())
 
 
 # The trace -----------------------------------------------------------------------------------------------------------
 
 
 def _follow_path(
-    model: Model, state: State, path: Sequence[tuple[int, ...]], states: Graph, *, calm: bool = True
+    model: Model, state: State, path: Sequence[tuple[int, ...]], states: Graph, *, fault_free: bool = True
 ) -> list[Successor]:
     """Return the steps of the reference semantics from `state` along a path of packed states.
 
@@ -204,7 +209,11 @@ def _follow_path(
     for words in path:
         possible = sorted(list_successors(model, state), key=lambda successor: successor.step.kind in FAULT_STEPS)
         for successor in possible:
-            if successor.state is None or successor.beyond is not None or (calm and successor.step.kind in FAULT_STEPS):
+            if (
+                successor.state is None
+                or successor.beyond is not None
+                or (fault_free and successor.step.kind in FAULT_STEPS)
+            ):
                 continue
             if states.matcher(words)(successor.state):
                 taken.append(successor)
@@ -216,16 +225,17 @@ def _follow_path(
 
 
 def _build_trace(
-    model: Model, compiled: CompiledModel, seeds: list[list[Successor]], after: Graph, number: int
+    model: Model, compiled: CompiledModel, seeds: list[list[Successor]], faulty_graph: Graph, number: int
 ) -> Trace:
-    """Return the trace that reaches a steady state and then falsifies the condition."""
+    """Return the trace that reaches a steady state and then state `number`, which falsifies the condition."""
     prepared = compiled.model
-    path = after.path(number)
+    path = faulty_graph.path(number)
     before = seeds[path[0]]
     start = take_initial_step(prepared).state
     state = before[-1].state if before else start
     assert state is not None
-    taken = [*before, *_follow_path(prepared, state, [after.words(index) for index in path[1:]], after, calm=False)]
+    packed_path = [faulty_graph.words(index) for index in path[1:]]
+    taken = [*before, *_follow_path(prepared, state, packed_path, faulty_graph, fault_free=False)]
     (claim,) = prepared.protocol.properties
     trace = replay_in_checked_model(build_stays_model(model, claim, prepared.spared, history=True), taken)
     return replace(trace, violation=describe_lost_condition(prepared, claim, len(before)), settled=len(before))

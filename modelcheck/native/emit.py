@@ -37,7 +37,14 @@ class ModelSource:
     """A model's C program, and the meaning of the numbers in it.
 
     With partial-order reduction, every property in `checked` is evaluated like a step property, when a state is
-    expanded."""
+    expanded.
+
+    Attributes:
+        layout: The position of each value in a packed state.
+        checked: The properties, in the order in which the program numbers them.
+        bounds: The bounds that can cut off a step, in the order in which the program numbers them.
+        start: The initial step.
+    """
 
     program: Program
     layout: Layout
@@ -45,7 +52,6 @@ class ModelSource:
     bounds: Bounds
     reductions: Reductions
     start: Successor
-    """The initial step."""
 
     @property
     def text(self) -> str:
@@ -57,12 +63,12 @@ class ModelSource:
         return replace(self, program=self.program.extend(*sources))
 
 
-def emit(model: Model, reduced: Reductions, goals: Goals | None = None, spec: Protocol | None = None) -> ModelSource:
+def emit(model: Model, reductions: Reductions, goals: Goals | None = None, spec: Protocol | None = None) -> ModelSource:
     """Translate a model to a C program.
 
     Args:
         model: The model to translate.
-        reduced: The reductions to apply.
+        reductions: The reductions to apply.
         goals: The goals of a liveness check. If given, the program includes `liveness.c`.
         spec: The protocol from which the model's was derived by omitting properties or the leader declaration. All
             models with the same `spec`, sizes, network and faults share a parameterized library.
@@ -71,20 +77,20 @@ def emit(model: Model, reduced: Reductions, goals: Goals | None = None, spec: Pr
         UnsupportedModelError: A packed state cannot represent the model, or initialization fails or exceeds a bound.
     """
     restart_names()
-    layout = Layout(model, reduced.armed)
+    layout = Layout(model, reductions.armed)
     start = take_initial_step(model)
     if start.state is None or start.beyond is not None:
         raise UnsupportedModelError("initialization fails or exceeds a bound")
-    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reduced, goals)
-    if not reduced.partial_order:
+    emission = EmitContext(layout, bounds_of(layout), list_checked_properties(model), reductions, goals)
+    if not reductions.partial_order:
         emission = replace(emission, spec=spec or model.protocol)
         return ModelSource(
-            assemble_program(emission, start.state), layout, emission.properties, emission.bounds, reduced, start
+            assemble_program(emission, start.state), layout, emission.properties, emission.bounds, reductions, start
         )
     emission = replace(emission, properties=(*emission.properties, partial_order.TOO_MUCH))
     step_properties = tuple(replace(checked, in_step=True) for checked in emission.properties)
     program = assemble_program(emission, start.state, steps=partial_order.expand)
-    return ModelSource(program, layout, step_properties, emission.bounds, reduced, start)
+    return ModelSource(program, layout, step_properties, emission.bounds, reductions, start)
 
 
 def assemble_program(
@@ -94,16 +100,16 @@ def assemble_program(
     steps: Callable[[EmitContext], str] = expand,
 ) -> Program:
     """Assemble the C program. `events` emits the functions of the events, and `steps` the code that calls them."""
-    layout, reduced, goals = emission.layout, emission.reductions, emission.goals
+    layout, reductions, goals = emission.layout, emission.reductions, emission.goals
     model = [
         *emit_accessors(layout),
         emit_pack_functions(layout),
         *emit_partition_helpers(layout),
         *emit_link_helpers(layout),
         emit_drop_undeliverable(layout),
-        *emit_reductions(layout, reduced),
-        emit_rebase(layout, reduced.epochs),
-        _emit_canonical(layout, reduced),
+        *emit_reductions(layout, reductions),
+        emit_rebase(layout, reductions.epochs),
+        _emit_canonical(layout, reductions),
         *emit_commit_functions(emission),
         *emit_erase_functions(emission),
         *(events or _emit_event_functions)(emission),
@@ -111,7 +117,7 @@ def assemble_program(
         f"#define model_start {emit_table(pack(layout, start))}",
         steps(emission),
         check(emission),
-        "" if reduced.partial_order else _INITIAL,
+        "" if reductions.partial_order else _INITIAL,
         "" if emission.spec is None else emit_goal_functions(emission),
     ]
     dimensions = Dimensions(
@@ -120,20 +126,20 @@ def assemble_program(
     row_words = max(layout.row_words, 1)
     macros = f"#define ROW_WORDS {emit_number(row_words)}\n#define ROW_CAPACITY {emit_capacity(row_words)}\n"
     macros += emit_definitions(emission)
-    if reduced.partial_order:
+    if reductions.partial_order:
         macros += partial_order.emit_definitions(emission)
         model.append(read_c_source("partial_order/unfold.c"))
     program = Program(
         dimensions, macros, "\n\n".join(model), has_liveness=goals is not None, is_shared=emission.spec is not None
     )
-    if reduced.fingerprints is not None:
-        program = program.specialize(fingerprints.emit_definitions(layout.words, reduced.fingerprints))
+    if reductions.fingerprints is not None:
+        program = program.specialize(fingerprints.emit_definitions(layout.words, reductions.fingerprints))
     return program
 
 
-def _emit_canonical(layout: Layout, reduced: Reductions) -> str:
+def _emit_canonical(layout: Layout, reductions: Reductions) -> str:
     """Return the C function `canonical(rows)`. In a liveness program, symmetry can be switched off at run time."""
-    if not reduced.symmetry:
+    if not reductions.symmetry:
         return _emit_without_symmetry(layout, "canonical")
     return "\n".join(
         [

@@ -28,12 +28,15 @@ from oneleader.spec.source import Source
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.typecheck import check
 
-TEMPLATE = "production_members"
+TEMPLATE_SPEC = "production_members"
 """The built-in spec whose stored clauses are tried for every spec in which they are well-typed."""
 
 
 def prove_recovery(pair: Pair, sizes: Sequence[int], seconds: float, run: RunContext) -> tuple[Recovery, ...]:
-    """Return the `recovers` properties that are proved for any of the sizes, at which refinement must be proved."""
+    """Return the `recovers` properties that are proved for any of the sizes, at which refinement must be proved.
+
+    `pair.full` is the refining spec, and `pair.core` the abstract one. `seconds` limits each solver query.
+    """
     goals = [claim.name for claim in list_recovers(pair.full)]
     if not goals or find_unschedulable(pair.full, pair.full.network):
         return ()
@@ -67,7 +70,8 @@ def _build_invariant(setting: Setting, inherited: list[str]) -> tuple[Setting, S
 
 
 def _add_stored_clauses(protocol: Protocol) -> Protocol:
-    clauses = list_builtin_specs()[TEMPLATE].with_suffix(".invariant").read_text(encoding="utf-8")
+    """Return the spec with the clauses of `TEMPLATE_SPEC`, or unchanged if any of them is ill-typed in it."""
+    clauses = list_builtin_specs()[TEMPLATE_SPEC].with_suffix(".invariant").read_text(encoding="utf-8")
     with suppress(SpecError):
         return check(Source(protocol.source.name, f"{protocol.source.text}\n\n{clauses}"))[0]
     return protocol
@@ -81,7 +85,7 @@ def _list_shared_invariants(pair: Pair) -> list[str]:
         for claim in pair.core.properties
         if claim.name in inherited and claim.kind in IN_EVERY_STATE
     }
-    unmapped = {
+    identically_mapped = {
         name
         for (_, name), value in pair.mapping.items()
         if isinstance(value, Read) and isinstance(value.process, Self) and value.variable == name
@@ -92,7 +96,8 @@ def _list_shared_invariants(pair: Pair) -> list[str]:
         if claim.kind in IN_EVERY_STATE
         and show(claim.expression) in texts
         and not any(
-            isinstance(part, Apply | IsArmed | IsUp) or (isinstance(part, Read) and part.variable not in unmapped)
+            isinstance(part, Apply | IsArmed | IsUp)
+            or (isinstance(part, Read) and part.variable not in identically_mapped)
             for part in walk_nodes(claim.expression)
         )
     ]

@@ -24,26 +24,34 @@ from oneleader.spec.immutable import immutable
 HEADER = json.dumps({"format": "oneleader-levels", "version": 1}).encode() + b"\n"
 NOTE = 0
 """The value of the `parts` field that marks a record as a note."""
-_RECORD, _SUM = struct.Struct("<IIIQ"), struct.Struct("<I")
+_RECORD_HEADER, _CHECKSUM = struct.Struct("<IIIQ"), struct.Struct("<I")
 
 
 @immutable
 class JournalRecord:
-    """A record of `length` bytes of one level's states, from shard `part` of `parts`. `at` is its file offset."""
+    """The header and position of a record: a chunk of one level's states, or a note.
+
+    Attributes:
+        level: The depth of the states in the breadth-first search. For a note, the last level that it commits.
+        part: The index of the shard that owned the states.
+        parts: The number of shards when the record was written, or `NOTE`.
+        length: The size of the contents in bytes.
+        offset: The position of the record's header in the file.
+    """
 
     level: int
     part: int
     parts: int
     length: int
-    at: int
+    offset: int
 
     @property
     def end(self) -> int:
-        return self.at + _RECORD.size + self.length + _SUM.size
+        return self.offset + _RECORD_HEADER.size + self.length + _CHECKSUM.size
 
 
 class Journal:
-    """An open journal, which the caller must close. Any method may raise OSError."""
+    """An open journal, which the caller must close. `name` describes it in errors. Any method may raise OSError."""
 
     def __init__(self, file: BinaryIO, name: str) -> None:
         self._file, self.name = file, name
@@ -85,8 +93,8 @@ class Journal:
             self._write(0, HEADER)
         elif os.pread(file, len(HEADER), 0) != HEADER:
             raise self.make_corruption_error()
-        while len(head := os.pread(file, _RECORD.size, self._end)) == _RECORD.size:
-            level, part, parts, length = _RECORD.unpack(head)
+        while len(head := os.pread(file, _RECORD_HEADER.size, self._end)) == _RECORD_HEADER.size:
+            level, part, parts, length = _RECORD_HEADER.unpack(head)
             record = JournalRecord(level, part, parts, length, self._end)
             if record.end > size or not record.length:
                 break  # The writer was interrupted in the middle of this record.
@@ -100,37 +108,40 @@ class Journal:
 
     @property
     def size(self) -> int:
+        """The number of bytes up to the end of the last record."""
         return self._end
 
     @property
     def pieces(self) -> list[JournalRecord]:
+        """The records that hold states, in the order in which they were written."""
         return [record for record in self._records if record.parts != NOTE]
 
     def read_last_note(self) -> bytes | None:
         """Return the contents of the last note, or None if there is none. Raises CheckpointError if it is corrupt."""
         return next((self.read(record) for record in reversed(self._records) if record.parts == NOTE), None)
 
-    def _write(self, at: int, data: bytes | memoryview) -> None:
+    def _write(self, offset: int, data: bytes | memoryview) -> None:
         unwritten = memoryview(data)
         while unwritten:
-            written = os.pwrite(self._file.fileno(), unwritten, at)
-            unwritten, at = unwritten[written:], at + written
+            written = os.pwrite(self._file.fileno(), unwritten, offset)
+            unwritten, offset = unwritten[written:], offset + written
 
     def add(self, level: int, part: int, parts: int, content: PackedStates) -> None:
+        """Append a record without syncing it. See `JournalRecord` for the arguments."""
         data = content if isinstance(content, bytes) else content.data
         record = JournalRecord(level, part, parts, len(data), self._end)
-        head = _RECORD.pack(*astuple(record)[:4])
-        self._write(record.at, head)
-        self._write(record.at + len(head), data)
-        self._write(record.end - _SUM.size, _SUM.pack(zlib.crc32(data, zlib.crc32(head))))
+        head = _RECORD_HEADER.pack(*astuple(record)[:4])
+        self._write(record.offset, head)
+        self._write(record.offset + len(head), data)
+        self._write(record.end - _CHECKSUM.size, _CHECKSUM.pack(zlib.crc32(data, zlib.crc32(head))))
         self._records.append(record)
 
     def read(self, record: JournalRecord) -> bytes:
         """Return the contents of a record. Raises CheckpointError if its checksum is wrong."""
-        raw = os.pread(self._file.fileno(), record.end - record.at, record.at)
-        if _SUM.pack(zlib.crc32(memoryview(raw)[: -_SUM.size])) != raw[-_SUM.size :]:
+        raw = os.pread(self._file.fileno(), record.end - record.offset, record.offset)
+        if _CHECKSUM.pack(zlib.crc32(memoryview(raw)[: -_CHECKSUM.size])) != raw[-_CHECKSUM.size :]:
             raise self.make_corruption_error()
-        return raw[_RECORD.size : -_SUM.size]
+        return raw[_RECORD_HEADER.size : -_CHECKSUM.size]
 
     def roll_back(self, levels: int) -> None:
         """Truncate the journal to its first `levels` levels."""

@@ -1,4 +1,4 @@
-"""Field ownership (`metadata.managedFields`) and server-side apply.
+"""Field ownership (`metadata.managedFields`) and server-side apply for the simulated Kubernetes Lease API.
 
 Some electors rely on apply conflicts for mutual exclusion, so every write records who set which field. A Lease is
 flattened here into a mapping from field paths, in the notation of `fieldsV1`, to values.
@@ -22,7 +22,10 @@ _MISSING = object()
 
 
 def record_update(current: Object | None, lease: Object, name: str, time: str) -> dict[str, Any]:
-    """Return `lease` with the fields that differ from `current` owned by the manager `name`."""
+    """Return `lease` with the fields that differ from `current` owned by the manager `name`.
+
+    `current` is the stored Lease, or None if it is being created. `time` is the timestamp of the write.
+    """
     old = _flatten(current or {})
     new = _flatten(lease)
     manager = (name, "Update")
@@ -33,7 +36,7 @@ def record_update(current: Object | None, lease: Object, name: str, time: str) -
 
 
 def apply(current: Object | None, applied: Object, name: str, time: str, *, force: bool) -> dict[str, Any]:
-    """Return the result of a server-side apply by the manager `name`.
+    """Return the result of a server-side apply by the manager `name`. See `record_update` for `current` and `time`.
 
     Raises:
         ApiError: Another manager owns a field that would change, and `force` is not set.

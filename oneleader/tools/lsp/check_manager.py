@@ -21,7 +21,7 @@ from oneleader.tools.lsp.lenses import explain_missing_check
 from oneleader.tools.lsp.responses import Document
 from oneleader.tools.lsp.subprocesses import CheckOutput, CommandError, Explorer, Workbench
 
-Which = tuple[str, str]
+CheckKey = tuple[str, str]
 """A document's URI and the name of one of its checks."""
 
 
@@ -29,26 +29,29 @@ class Checks:
     """The checks of one server. `publish` is called with the URI of a document whose diagnostics have changed."""
 
     def __init__(self, server: LanguageServer, publish: Callable[[str], None]) -> None:
-        self.opens = True
+        self.opens_counterexamples = True
         """Whether a counterexample is opened as soon as it is found."""
         self._server, self._publish = server, publish
-        self._bench = Workbench()
-        self._tasks: dict[Which, asyncio.Task[None]] = {}
-        self._others: set[asyncio.Task[None]] = set()
-        self._checked: dict[Which, CheckOutput] = {}
-        self._explorers: dict[Which, Explorer] = {}
+        self._workbench = Workbench()
+        self._check_tasks: dict[CheckKey, asyncio.Task[None]] = {}
+        self._explorer_tasks: set[asyncio.Task[None]] = set()
+        self._results: dict[CheckKey, CheckOutput] = {}
+        self._explorers: dict[CheckKey, Explorer] = {}
 
     def get_results(self, uri: str) -> Mapping[str, CheckOutput]:
         """Return the results of a document's checks, by name."""
-        return {name: result for (owner, name), result in self._checked.items() if owner == uri}
+        return {name: result for (owner, name), result in self._results.items() if owner == uri}
 
     def list_running(self, uri: str) -> tuple[str, ...]:
-        return tuple(name for of, name in self._tasks if of == uri)
+        return tuple(name for owner, name in self._check_tasks if owner == uri)
 
     # Editor commands
 
     def begin(self, document: Document, name: str) -> None:
-        """Start a check of the document's current text, unless it has errors or the check is already running."""
+        """Start a check of the document's current text, unless it has errors or the check is already running.
+
+        An empty `name` means that there is no check to run, which is explained to the user.
+        """
         key = (document.uri, name)
         if not name:
             self._show_message(explain_missing_check(document.reading), types.MessageType.Warning)
@@ -59,17 +62,17 @@ class Checks:
                 f"Cannot run the check: the spec has {summarize_diagnostics(errors)}.", types.MessageType.Error
             )
             return
-        if key not in self._tasks:
-            self._tasks[key] = asyncio.get_running_loop().create_task(self._check(document, name))
+        if key not in self._check_tasks:
+            self._check_tasks[key] = asyncio.get_running_loop().create_task(self._check(document, name))
             self._refresh()
 
     def stop(self, uri: str, name: str) -> None:
-        if (task := self._tasks.get((uri, name))) is not None:
+        if (task := self._check_tasks.get((uri, name))) is not None:
             task.cancel()
 
     def open(self, uri: str, name: str) -> None:
         """Open the counterexample of a check in the explorer."""
-        result = self._checked.get((uri, name))
+        result = self._results.get((uri, name))
         if result is None or result.trace is None:
             self._show_message(f"The check `{name}` has no counterexample.", types.MessageType.Warning)
             return
@@ -79,14 +82,14 @@ class Checks:
         """Cancel the checks of a closed document and discard its results."""
         for name in self.list_running(uri):
             self.stop(uri, name)
-        for which in [which for which in self._checked if which[0] == uri]:
-            del self._checked[which]
+        for name in self.get_results(uri):
+            del self._results[uri, name]
 
     def close(self) -> None:
         """Cancel all tasks and kill all subprocesses."""
-        for task in (*self._tasks.values(), *self._others):
+        for task in (*self._check_tasks.values(), *self._explorer_tasks):
             task.cancel()
-        self._bench.close()
+        self._workbench.close()
 
     # Background tasks
 
@@ -97,14 +100,14 @@ class Checks:
             await progress.begin(f"check {name}", lambda: self.stop(uri, name))
             path = to_fs_path(uri)
             file = Path(path) if path is not None else None
-            result = await self._bench.check(document.reading.source.text, file, name, progress.report)
-            self._checked[key] = result
+            result = await self._workbench.check(document.reading.source.text, file, name, progress.report)
+            self._results[key] = result
             verdict = result.verdict
             message = f"{verdict.protocol}, check {name}: {verdict.answer.value}. {verdict.reason}"
             self._show_message(
                 message, types.MessageType.Info if verdict.answer is Answer.HOLDS else types.MessageType.Warning
             )
-            if result.trace is not None and self.opens:
+            if result.trace is not None and self.opens_counterexamples:
                 self._spawn(self._explore(key, result))
         except asyncio.CancelledError:
             self._show_message(f"check {name}: stopped", types.MessageType.Info)
@@ -112,25 +115,25 @@ class Checks:
             self._show_message(f"check {name}: {problem}", types.MessageType.Error)
         finally:
             progress.end()
-            del self._tasks[key]
+            del self._check_tasks[key]
             self._publish(uri)
             self._refresh()
 
-    async def _explore(self, key: Which, result: CheckOutput) -> None:
-        before = self._explorers.pop(key, None)
-        if before is not None:
-            before.listening.cancel()
-            await self._bench.stop(before.process)
+    async def _explore(self, key: CheckKey, result: CheckOutput) -> None:
+        previous = self._explorers.pop(key, None)
+        if previous is not None:
+            previous.listening.cancel()
+            await self._workbench.stop(previous.process)
         window = self._server.client_capabilities.window
-        shows = window is not None and window.show_document is not None and window.show_document.support
+        can_show_document = window is not None and window.show_document is not None and window.show_document.support
         try:
             # The editor may run on another machine, so let it open the page if it can.
-            explorer = await self._bench.explore(result, *(["--no-browser"] if shows else []))
+            explorer = await self._workbench.explore(result, *(["--no-browser"] if can_show_document else []))
         except (CommandError, OSError) as problem:
             self._show_message(f"Cannot open the counterexample: {problem}", types.MessageType.Error)
             return
         self._explorers[key] = explorer
-        if shows:
+        if can_show_document:
             shown = types.ShowDocumentParams(explorer.address, external=True, take_focus=True)
             with suppress(JsonRpcException):
                 if (await self._server.window_show_document_async(shown)).success:
@@ -141,8 +144,8 @@ class Checks:
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
         task = asyncio.get_running_loop().create_task(work)
-        self._others.add(task)
-        task.add_done_callback(self._others.discard)
+        self._explorer_tasks.add(task)
+        task.add_done_callback(self._explorer_tasks.discard)
 
     def _show_message(self, text: str, kind: types.MessageType) -> None:
         self._server.window_show_message(types.ShowMessageParams(kind, text))
@@ -159,27 +162,27 @@ class Progress:
 
     def __init__(self, server: LanguageServer) -> None:
         window = server.client_capabilities.window
-        self._shown = window is not None and bool(window.work_done_progress)
+        self._is_supported = window is not None and bool(window.work_done_progress)
         self._progress = server.work_done_progress
         self._token = str(uuid.uuid4())
 
     async def begin(self, title: str, stop: Callable[[], None]) -> None:
         """Show the indicator with a cancel button that calls `stop`."""
         try:
-            if self._shown:
+            if self._is_supported:
                 await self._progress.create_async(self._token)
         except JsonRpcException:
-            self._shown = False
-        if not self._shown:
+            self._is_supported = False
+        if not self._is_supported:
             return
         self._progress.tokens[self._token].add_done_callback(lambda _: stop())
         self._progress.begin(self._token, types.WorkDoneProgressBegin(title, cancellable=True))
 
-    def report(self, how_far: str) -> None:
-        if self._shown:
-            self._progress.report(self._token, types.WorkDoneProgressReport(message=how_far))
+    def report(self, message: str) -> None:
+        if self._is_supported:
+            self._progress.report(self._token, types.WorkDoneProgressReport(message=message))
 
     def end(self) -> None:
-        if self._shown and self._token in self._progress.tokens:
+        if self._is_supported and self._token in self._progress.tokens:
             self._progress.end(self._token, types.WorkDoneProgressEnd())
             del self._progress.tokens[self._token]

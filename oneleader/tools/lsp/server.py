@@ -184,7 +184,7 @@ def _register_commands(server: Server) -> None:
     def initialize(params: types.InitializeParams) -> None:
         options: Any = params.initialization_options
         if isinstance(options, dict):
-            server.checks.opens = options.get("openCounterexample", True) is not False
+            server.checks.opens_counterexamples = options.get("openCounterexample", True) is not False
 
     @server.feature(types.SHUTDOWN)
     def shutdown(params: Any) -> None:

@@ -103,7 +103,7 @@ def _build_proofs(gathered: ReportInputs, certified: CertificateArchive) -> Iter
 def _explain_clause(clause: Clause, needed: ClauseJustification | None) -> Clause:
     if needed is None:
         return clause
-    fails = needed.fails
+    fails = needed.counterexample
     if fails is None:
         return msgspec.structs.replace(clause, remark=needed.remark)
     title = f"Without {clause.name}, {fails.broken} would not follow"

@@ -28,8 +28,7 @@ from oneleader.modelcheck.proof.scope import ANY, describe_sizes
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
 
-SECONDS = 5.0
-"""The time limit of each solver query."""
+QUERY_TIMEOUT_SECONDS = 5.0
 MAX_OBLIGATIONS_PER_CLAUSE = 8
 """The maximum number of obligations to try per clause."""
 MIN_CLAUSES_TO_FORK = 20
@@ -40,33 +39,34 @@ MIN_CLAUSES_TO_FORK = 20
 class ClauseJustification:
     """A counterexample that shows why a clause is needed, or a remark on why there is none."""
 
-    fails: Counterexample | None
+    counterexample: Counterexample | None
     remark: str = ""
 
 
-def justify_clauses(group: ClaimGroup, whole: Protocol, run: RunContext) -> dict[str, ClauseJustification]:
+def justify_clauses(group: ClaimGroup, protocol: Protocol, run: RunContext) -> dict[str, ClauseJustification]:
     """Explain each auxiliary clause at the smallest fixed size that is proved.
 
-    The result is empty if links are queues or bags, because decoding a state from the solver's model then takes hours.
+    `protocol` is the certificate's spec, which includes the clauses. The result is keyed by clause name. It is empty if
+    links are queues or bags, because decoding a state from the solver's model then takes hours.
     """
     size = next((size for size in group.told.sizes if size.size != ANY), None)
-    invariants = {claim.name for claim in whole.properties if claim.kind is PropertyKind.INVARIANT}
+    invariants = {claim.name for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT}
     clauses = [name for name in group.told.invariant if name in invariants]
     if size is None or not clauses or not group.assumptions.network.is_growing_set:
         return {}
     run.report(f"finding out why each of {len(clauses)} clauses is needed")
-    setting = group.setting(whole, size.size)
+    setting = group.setting(protocol, size.size)
     try:
         invariant = build_invariant(setting, group.told.invariant)
         by_name = {item.name: item for item in build_obligations(setting, invariant)}
     except UnprovableError:
         return {}
 
-    texts: dict[object, str] = {}
+    formula_cache: dict[object, str] = {}
 
     def explain(clause: str) -> ClauseJustification:
         dependents = list(_weaken_obligations(size, by_name, clause))
-        return _explain_clause(setting, invariant, dependents, clause, texts)
+        return _explain_clause(setting, invariant, dependents, clause, formula_cache)
 
     cache_key = "why a clause is needed", setting, group.told.invariant, size.uses
     if len(clauses) >= MIN_CLAUSES_TO_FORK:
@@ -77,7 +77,7 @@ def justify_clauses(group: ClaimGroup, whole: Protocol, run: RunContext) -> dict
 
 
 def _has_counterexample(justification: ClauseJustification) -> bool:
-    return justification.fails is not None
+    return justification.counterexample is not None
 
 
 def _weaken_obligations(size: ClaimedSize, by_name: dict[str, Obligation], clause: str) -> Iterator[Obligation]:
@@ -100,7 +100,7 @@ def _weaken_obligations(size: ClaimedSize, by_name: dict[str, Obligation], claus
 
 
 def _explain_clause(
-    setting: Setting, invariant: Invariant, dependents: list[Obligation], clause: str, texts: dict[object, str]
+    setting: Setting, invariant: Invariant, dependents: list[Obligation], clause: str, formula_cache: dict[object, str]
 ) -> ClauseJustification:
     remaining = replace(invariant, clauses=tuple(claim for claim in invariant.clauses if claim.name != clause))
     properties = tuple(
@@ -109,9 +109,10 @@ def _explain_clause(
     others_suffice = len(dependents) <= MAX_OBLIGATIONS_PER_CLAUSE
     for obligation in dependents[:MAX_OBLIGATIONS_PER_CLAUSE]:
         try:
-            if (
-                example := find_induction_counterexample(setting, obligation, remaining, properties, SECONDS, texts)
-            ) is not None:
+            example = find_induction_counterexample(
+                setting, obligation, remaining, properties, QUERY_TIMEOUT_SECONDS, formula_cache
+            )
+            if example is not None:
                 begins = f"a state that satisfies every clause except {clause}"
                 return ClauseJustification(replace(example, trace=replace(example.trace, begins=begins)))
         except (DecodeError, ValueError):

@@ -18,7 +18,7 @@ def test_worker_processes_justify_the_same_clauses(monkeypatch):
     def list_needed(min_clauses_to_fork):
         monkeypatch.setattr(clauses, "MIN_CLAUSES_TO_FORK", min_clauses_to_fork)
         justifications = clauses.justify_clauses(group, certificate.whole, DEFAULT_RUN)
-        return [name for name, justification in justifications.items() if justification.fails is not None]
+        return [name for name, justification in justifications.items() if justification.counterexample is not None]
 
     needed = list_needed(1)
     assert "leaders_were_elected" in needed
