@@ -37,8 +37,8 @@ def infer_shape(tree: syntax.Expression, context: Context, names: Names) -> Comp
             if not kinds or infer_shape(owner, context, names) is not None:
                 return None
             return names.shapes[_resolve_owner_kind(owner, kinds, context, names)].get(name.text)
-        case syntax.IndexOf(compound, _, _):
-            shape = infer_shape(compound, context, names)
+        case syntax.IndexOf(container, _, _):
+            shape = infer_shape(container, context, names)
             return shape.entry if shape is not None else None
         case syntax.IfThenElse(_, yes, no, _):
             return infer_shape(yes, context, names) or infer_shape(no, context, names)
@@ -91,8 +91,8 @@ def extract_part(tree: syntax.Expression, position: int, context: Context, names
             return NameOf(name_of_part(word), span)
         case syntax.FieldOf(owner, name, arguments, _):
             return syntax.FieldOf(owner, name_of_part(name), arguments, span)
-        case syntax.IndexOf(compound, key, _):
-            return syntax.IndexOf(extract_part(compound, position, context, names), key, span)
+        case syntax.IndexOf(container, key, _):
+            return syntax.IndexOf(extract_part(container, position, context, names), key, span)
         case IfThenElse(condition, yes, no, _):
             return IfThenElse(
                 condition, extract_part(yes, position, context, names), extract_part(no, position, context, names), span
@@ -103,14 +103,14 @@ def extract_part(tree: syntax.Expression, position: int, context: Context, names
             return Number(0, span)
         case CallOf(Word("next") as function, (inner,), _):
             return CallOf(function, (extract_part(inner, position, context, names),), span)
-        case CallOf(function, (compound, other), _) if _is_list_builtin(function, names, APPEND):
-            size = extract_part(compound, 0, context, names)
+        case CallOf(function, (container, other), _) if _is_list_builtin(function, names, APPEND):
+            size = extract_part(container, 0, context, names)
             if position == 0:
                 return Binary("+", size, Number(1, span), span)
             is_next = Binary("==", size, Number(position - 1, span), span)
-            return IfThenElse(is_next, other, extract_part(compound, position, context, names), span)
-        case CallOf(function, (compound, other), _) if _is_list_builtin(function, names, FIRST):
-            current = extract_part(compound, position, context, names)
+            return IfThenElse(is_next, other, extract_part(container, position, context, names), span)
+        case CallOf(function, (container, other), _) if _is_list_builtin(function, names, FIRST):
+            current = extract_part(container, position, context, names)
             if position == 0:
                 return CallOf(Word("min", span), (current, other), span)
             return IfThenElse(Binary("<=", Number(position, span), other, span), current, Number(0, span), span)
@@ -129,25 +129,27 @@ def flatten_expression(tree: syntax.Expression, context: Context, names: Names) 
         AlreadyReportedError: The expression is invalid, or is itself compound where a single value is required.
     """
     match tree:
-        case syntax.FieldOf(compound, name, None, span) if (shape := infer_shape(compound, context, names)) is not None:
+        case syntax.FieldOf(container, name, None, span) if (
+            shape := infer_shape(container, context, names)
+        ) is not None:
             known = [field for field, _ in shape.fields] if shape.element is None else []
             if name.text not in known:
                 raise names.report_undeclared("E0201", "part", name, known, shape.text)
-            return extract_part(compound, known.index(name.text), context, names)
-        case syntax.IndexOf(compound, key, span) if (
-            shape := infer_shape(compound, context, names)
+            return extract_part(container, known.index(name.text), context, names)
+        case syntax.IndexOf(container, key, span) if (
+            shape := infer_shape(container, context, names)
         ) and shape.element is not None:
-            return _index_list(compound, key, span, context, names)
-        case syntax.IndexOf(compound, key, _) if (
-            shape := infer_shape(compound, context, names)
+            return _index_list(container, key, span, context, names)
+        case syntax.IndexOf(container, key, _) if (
+            shape := infer_shape(container, context, names)
         ) and shape.keys is not None:
-            return _index_integer_map(compound, key, shape.keys, context, names)
-        case CallOf(function, (compound,), span) if _is_list_builtin(function, names, "size", LAST):
-            shape = infer_shape(compound, context, names)
+            return _index_integer_map(container, key, shape.keys, context, names)
+        case CallOf(function, (container,), span) if _is_list_builtin(function, names, "size", LAST):
+            shape = infer_shape(container, context, names)
             if shape is None or shape.element is None:
                 return tree
-            size = extract_part(compound, 0, context, names)
-            return size if function.text == "size" else _index_list(compound, size, span, context, names)
+            size = extract_part(container, 0, context, names)
+            return size if function.text == "size" else _index_list(container, size, span, context, names)
         case Binary(operator, _, _, _) if operator in COMPARED:
             return _flatten_comparison(tree, context, names)
         case Binary(("in" | "not in") as operator, element, syntax.SetLiteral(others, _), span) if others:
