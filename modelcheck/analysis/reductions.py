@@ -45,6 +45,8 @@ class Reductions:
     partial_order: bool = False
     fingerprints: int | None = None
     """The seed for hash compaction, if enabled. Unlike the other reductions, it can miss states."""
+    has_abandoned_messages: bool = False
+    """Whether the analysis of dead messages gave up for some process type."""
 
     @property
     def names(self) -> frozenset[str]:
@@ -98,7 +100,15 @@ def compute_reductions(
     left_out += [f"{DEAD_MESSAGES} off for {dead.kind}: {dead.left_out}" for dead in messages if dead.left_out]
     symmetry = any(not kind.ordered and size > 1 for kind, size in zip(model.protocol.kinds, model.sizes, strict=True))
     settled = tuple(rekey_dead_messages(model, dead, variables) for dead in messages if not dead.left_out)
-    return Reductions(symmetry and SYMMETRY in wanted, variables, armed, settled, epochs, tuple(left_out))
+    return Reductions(
+        symmetry=symmetry and SYMMETRY in wanted,
+        variables=variables,
+        armed=armed,
+        messages=settled,
+        epochs=epochs,
+        left_out=tuple(left_out),
+        has_abandoned_messages=len(settled) < len(messages),
+    )
 
 
 def steps_commute(model: Model) -> bool:

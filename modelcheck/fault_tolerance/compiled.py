@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
-from oneleader.modelcheck.fault_tolerance.scenarios import INTERRUPTED, Answer, Scenario, ScenarioResult
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult
 from oneleader.modelcheck.liveness.elections import CUT, ELECTS, IN_OFFICE, Elections, explore_elections
 from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
@@ -69,7 +69,7 @@ class NativeEngine:
     plain: ReferenceEngine = field(init=False)
     _stack: ExitStack = field(default_factory=ExitStack)
     _known: dict[tuple[int, ...], Elections | None] = field(default_factory=dict)
-    _stopped: dict[tuple[int, ...], str] = field(default_factory=dict)
+    _stopped: dict[tuple[int, ...], Status | None] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
     _sides: dict[tuple[tuple[int, ...], Side], Bits] = field(default_factory=dict)
 
@@ -100,22 +100,26 @@ class NativeEngine:
                 result = self._check_scenario(space, sizes, scenario)
                 states = space.states
             except SearchStoppedError as stop:
-                self._stopped[sizes] = self._describe_stop(stop.status)
+                self._stopped[sizes] = stop.status
             except StateLimitError:
-                self._stopped[sizes] = f"the limit of {self.states:,} states was reached"
-        answer, winners, reason = result or (Answer.UNKNOWN, (), self._stopped[sizes])
+                self._stopped[sizes] = None
+        answer, winners, reason = result or (Answer.UNKNOWN, (), self._describe_stop(self._stopped[sizes]))
         elapsed = time.monotonic() - began
         self._spent[sizes] = self._spent.get(sizes, 0.0) + elapsed
-        return ScenarioResult(scenario, answer, winners, states, elapsed, reason)
+        is_interrupted = self._stopped.get(sizes) is Status.CANCELLED
+        return ScenarioResult(scenario, answer, winners, states, elapsed, reason, is_interrupted=is_interrupted)
 
-    def _describe_stop(self, status: Status) -> str:
+    def _describe_stop(self, status: Status | None) -> str:
+        """Describe why a search stopped. None stands for the limit on states."""
+        if status is None:
+            return f"the limit of {self.states:,} states was reached"
         memory = (
             f"the memory limit of {self.memory_bytes / 2**20:,.0f} MiB was reached"
             if self.memory_bytes
             else "the memory limit was reached"
         )
         reasons = {Status.TIME: f"the time limit of {self.seconds:g} s was reached", Status.MEMORY: memory}
-        return reasons.get(status, INTERRUPTED)
+        return reasons.get(status, "interrupted")
 
     def _explore(self, sizes: tuple[int, ...]) -> Elections | None:
         """Return the explored state space for `sizes`, or None if the model cannot be compiled.

@@ -90,10 +90,9 @@ class ScenarioResult:
     reason: str
     is_proved: bool = False
     """Whether a positive answer holds with no bound on terms."""
+    is_interrupted: bool = False
+    """Whether the answer is unknown because of Ctrl-C."""
 
-
-INTERRUPTED = "interrupted"
-"""The reason given for an unknown answer after Ctrl-C."""
 
 Survives = Callable[[Protocol, tuple[int, ...], Scenario], ScenarioResult]
 """An engine that checks whether a protocol, with the given number of processes of each type, survives a scenario. It

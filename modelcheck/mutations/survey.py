@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import signal
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from oneleader.modelcheck.analysis.reductions import DEAD_MESSAGES
-from oneleader.modelcheck.base.executor import ProcessPool, process_pool
+from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.outcome import Status
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
@@ -189,9 +190,10 @@ class SurveyRun:
                 pending,
                 cache_key,
             )
-        with _start_workers(self.jobs, judge) as pool:
+        work = partial(_judge_in_worker, judge)
+        with process_pool(self.jobs, lambda: nullcontext(work), stop_signal=signal.SIGINT) as pool:
             return self._test_mutants(
-                lambda item: pool.submit(_judge_in_worker, item, question, self._until), pending, cache_key
+                lambda item: pool.submit(call_worker, (item, question, self._until)), pending, cache_key
             )
 
     def _is_refined(self, core: Core) -> bool:
@@ -280,8 +282,7 @@ def _sort_rows_by_size(check: Check) -> Check:
 
 def _gave_up_on_dead_messages(verdict: Verdict) -> bool:
     """Return whether the dead-message analysis gave up. It would then also give up, slowly, for every mutant."""
-    remarks = (remark for exploration in verdict.explorations for remark in exploration.remarks)
-    gave_up = any(remark.startswith(f"{DEAD_MESSAGES} off") for remark in remarks)
+    gave_up = any(exploration.has_abandoned_messages for exploration in verdict.explorations)
     return gave_up and not any(DEAD_MESSAGES in exploration.reductions for exploration in verdict.explorations)
 
 
@@ -304,26 +305,12 @@ def split_decided_properties(verdict: Verdict) -> tuple[frozenset[str] | None, t
 
 # Workers -------------------------------------------------------------------------------------------------------------
 
-_judges: list[Classifier] = []
-"""The current judge, which forked workers inherit."""
 
-
-@contextmanager
-def _start_workers(jobs: int, judge: Classifier) -> Iterator[ProcessPool]:
-    """Start a pool of workers that inherit `judge`. They are stopped and cleaned up however the block exits."""
-    _judges.append(judge)
-    try:
-        with process_pool(jobs, stop_signal=signal.SIGINT) as pool:
-            yield pool
-    finally:
-        _judges.pop()
-
-
-def _judge_in_worker(before: MutantResult, question: Stage, until: float) -> MutantResult:
+def _judge_in_worker(judge: Classifier, task: tuple[MutantResult, Stage, float]) -> MutantResult:
     """Test a mutant in a local worker. Ctrl-C interrupts the task but does not kill the worker."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        return _judges[-1](before, question, until)
+        return judge(*task)
     finally:
         signal.signal(signal.SIGINT, signal.SIG_IGN)
 

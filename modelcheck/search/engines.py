@@ -63,6 +63,8 @@ class Engine:
     search: Search = field(repr=False)
     is_limited: bool = False
     """Whether the limits of `no_compiler` apply."""
+    has_abandoned_messages: bool = False
+    """Whether the analysis of dead messages gave up."""
 
 
 class EngineUnavailableError(Exception):
@@ -146,7 +148,13 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))
     return Engine(
-        "native", reductions.symmetry, describe_symmetry(model, choice), active_reductions, reductions.left_out, search
+        "native",
+        reductions.symmetry,
+        describe_symmetry(model, choice),
+        active_reductions,
+        reductions.left_out,
+        search,
+        has_abandoned_messages=reductions.has_abandoned_messages,
     )
 
 

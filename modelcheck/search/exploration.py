@@ -73,6 +73,7 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
         reason=reason if python_limit is None else no_compiler.describe_limit(python_limit),
         properties=tuple(iter_property_results(model, outcome, disjoint is not None, ())),
         trace=trace,
+        has_abandoned_messages=engine.has_abandoned_messages,
         remarks=(*engine.remarks, *remarks, *_quorum_remark(model, disjoint), *_invariant_remark(model, hit)),
         python_limit=python_limit,
     )

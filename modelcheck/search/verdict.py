@@ -84,6 +84,8 @@ class Exploration:
     """The liveness results. Liveness is checked only if the safety search finds no violation."""
     python_limit: PythonLimit | None = None
     """The limit that left the model undecided, if any."""
+    has_abandoned_messages: bool = False
+    """Whether the analysis of dead messages gave up."""
 
     @property
     def has_shortest_run(self) -> bool:

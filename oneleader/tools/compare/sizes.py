@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from oneleader.modelcheck.fault_tolerance.scenarios import INTERRUPTED, Survives, describe_scenario
+from oneleader.modelcheck.fault_tolerance.scenarios import Survives, describe_scenario
 from oneleader.modelcheck.proof.scope import find_singleton_kinds
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_model
@@ -50,7 +50,7 @@ def analyze_size(
             survives,
             lambda case: options.run.report(f"size {nodes}: {describe_scenario(protocol, case)}"),
         )
-        if any(case.reason == INTERRUPTED for case in result.unknown):
+        if any(case.is_interrupted for case in result.unknown):
             raise KeyboardInterrupt
         return result
 
