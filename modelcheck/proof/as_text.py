@@ -77,9 +77,9 @@ def _describe_in_full(proof: Proof) -> Iterator[str]:
         yield f"Properties{_describe_restriction(part)}:"
         yield from (f"  {line}" for line in describe_proof_claims(part))
         yield ""
-        if part.found:
+        if part.inferred:
             yield f"Inferred invariant{_describe_restriction(part)}:\n"
-            yield format_clauses(part.found)
+            yield format_clauses(part.inferred)
     for recovery in proof.recovery:
         claim = ELECTION_CLAIMS.get(recovery.goal, recovery.goal)
         yield f"Recovery schedules for {describe_sizes(proof.setting(recovery.size))} ({claim}):"
@@ -105,7 +105,9 @@ def _list_proved(proof: Proof) -> Iterator[str]:
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
             names += [] if part.without else [FAILURE]
             scope = (
-                "" if part.shown else f" for {_join_sizes([size.description for size in part.sizes if size.proved])}"
+                ""
+                if part.is_part_proved
+                else f" for {_join_sizes([size.description for size in part.sizes if size.proved])}"
             )
             yield from (describe_property(proof.original, name) + _describe_restriction(part) + scope for name in names)
 
@@ -135,7 +137,7 @@ def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[st
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
     common = time_to_json(clocks, faults)
     yield from common
-    for part in () if failure is not None and failure.is_real and not proof.proved else proof.beside:
+    for part in () if failure is not None and failure.is_real and not proof.proved else proof.restricted:
         timing = time_to_json(part.setting(None).protocol.clocks, part.assumptions.left)
         yield from (line + _describe_restriction(part) for line in timing if line not in common)
 
@@ -167,7 +169,7 @@ def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
     match gap:
         case RecoveryGap.UNSUPPORTED:
             # The proof may assume a weaker network than the requested one.
-            other = "properties that exclude faults" if proof.beside else "a network that preserves message order"
+            other = "properties that exclude faults" if proof.restricted else "a network that preserves message order"
             return f"because recovery proofs do not support {find_unsupported(proof.protocol, proof.network) or other}"
         case RecoveryGap.OUT_OF_TIME:
             return "because the recovery proof ran out of time; allow more with --recovery-time"
@@ -183,7 +185,7 @@ def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
     if any(size.proved for part in proof.parts for size in part.sizes):
         yield f"induction, with no bound on terms, steps or messages ({proof.solver}, {seconds:.1f} s)"
-        if inferred := sum(len(part.found) for part in proof.parts):
+        if inferred := sum(len(part.inferred) for part in proof.parts):
             yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
                 "" if verbose else " (see --verbose)"
             )
@@ -260,12 +262,12 @@ def _describe_missing_clause(proof: Proof, failure: ProofFailure | None) -> Iter
 
 def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
-        if not part.shown and not part.is_searchable:
+        if not part.is_part_proved and not part.is_searchable:
             yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
             continue
-        if not part.shown and part.original.timed and (part.was_out_of_time or part.unproved):
+        if not part.is_part_proved and part.original.timed and (part.was_out_of_time or part.unproved):
             yield "The search finds no clauses about clocks. For examples, run `oneleader specs lease --copy FILE`."
-        elif not part.shown and part.was_out_of_time:
+        elif not part.is_part_proved and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
             if failure is None or failure.suggestion is None:
                 yield "To see which clauses are missing without waiting for the search, use --no-search."
@@ -278,7 +280,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             yield "Allow more time for each solver query with --time."
         if part.unproved:
             yield from _describe_missing_clause(proof, failure)
-        if not part.shown and (line := _find_counted_majority(part.original)):
+        if not part.is_part_proved and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."
@@ -328,7 +330,7 @@ def describe_safety(proof: Proof) -> str:
     names = {name for part in proof.parts for name in extract_claim_names(describe_proof_claims(part))}
     if names <= {FAILURE}:
         return f"proved free of runtime errors for {sizes} (the spec has no safety property)"
-    excluded = format_fault_kinds(frozenset(kind for part in proof.beside for kind in part.without))
+    excluded = format_fault_kinds(frozenset(kind for part in proof.restricted for kind in part.without))
     return f"proved the safety properties for {sizes}" + (f" (some of them without {excluded})" if excluded else "")
 
 

@@ -105,7 +105,7 @@ class Attempts:
 
         def conclude(sizes: tuple[SizeProof, ...]) -> Proof:
             proof = make_proof(extended, clauses, sizes, assumptions)
-            return replace(proof, original=self.protocol, found=invariant.declarations)
+            return replace(proof, original=self.protocol, inferred=invariant.declarations)
 
         def record(size: SizeProof) -> None:
             solved[size.size] = size
@@ -147,7 +147,7 @@ def make_proof(
         original=protocol,
         protocol=protocol,
         clauses=tuple(clauses),
-        found=(),
+        inferred=(),
         sizes=sizes,
         solver=z3_version() if has_solver else "",
         network=assumptions.network,
@@ -168,7 +168,7 @@ def make_unattempted_proof(protocol: Protocol, options: ProofOptions) -> Proof:
     )
     first = make_proof(protocol, (), sizes, assumptions, has_solver=False)
     others = list_restricted_groups(protocol, assumptions)
-    return replace(first, beside=tuple(replace(first, sizes=(), without=group.without) for group in others))
+    return replace(first, restricted=tuple(replace(first, sizes=(), without=group.without) for group in others))
 
 
 def list_restricted_groups(protocol: Protocol, assumptions: Assumptions) -> list[Assumptions]:

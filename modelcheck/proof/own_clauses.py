@@ -63,7 +63,7 @@ def prove_from_stored(
         attempts = Attempts(append_clauses(protocol, clauses), options, assumptions)
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
-            proof = replace(prove_with_own_clauses(attempts, run), original=protocol, found=clauses)
+            proof = replace(prove_with_own_clauses(attempts, run), original=protocol, inferred=clauses)
             if is_best_possible(proof):
                 return proof
             on_partial(proof)

@@ -88,7 +88,7 @@ def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Rea
         return Reason.INCONCLUSIVE
     task.stored_proof = _add_recovery(task, proof, run)
     # The answer must not depend on an earlier run, so its invariant replaces only the search.
-    if proof.found == previous or _needs_more_checks(task.stored_proof, task.verdicts):
+    if proof.inferred == previous or _needs_more_checks(task.stored_proof, task.verdicts):
         return Reason.INCONCLUSIVE
     return task.stored_proof, None
 
@@ -140,8 +140,8 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = _add_recovery(task, proof, run)
-        if _may_reuse(task, run) and proof.found:
-            save_invariant(protocol, format_clauses(proof.found))
+        if _may_reuse(task, run) and proof.inferred:
+            save_invariant(protocol, format_clauses(proof.inferred))
         return proof, None
     if violations:
         return proof, violations[0]
@@ -216,7 +216,7 @@ def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
     options = task.options
     if not count_proved_sizes(proof):
         return proof
-    if proof.beside or find_unsupported(proof.protocol, options.network or proof.original.network):
+    if proof.restricted or find_unsupported(proof.protocol, options.network or proof.original.network):
         return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
     if proof.proved:
         task.on_safety(proof)
@@ -334,8 +334,8 @@ def prove(
         run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
         parts.append(_prove_group(Attempts(parts[-1].protocol, options, group, parts[0].clauses), run, is_refuted))
     extended = parts[-1].protocol  # All parts share one spec text, which contains every invariant.
-    beside = tuple(replace(part, original=protocol, protocol=extended) for part in parts[1:])
-    return replace(parts[0], protocol=extended, beside=beside)
+    restricted = tuple(replace(part, original=protocol, protocol=extended) for part in parts[1:])
+    return replace(parts[0], protocol=extended, restricted=restricted)
 
 
 # Explaining a failed proof -------------------------------------------------------------------------------------------

@@ -32,21 +32,21 @@ class Proof:
     `protocol` is the spec with the invariant appended, and `clauses` names the properties that form the invariant.
 
     A proof covers the properties that exclude exactly the faults in `without`, and assumes that those faults do not
-    occur. If `without` is empty, it covers the properties stated under all `faults`, and `beside` holds the proofs of
-    the other groups.
+    occur. If `without` is empty, it covers the properties stated under all `faults`, and `restricted` holds the
+    proofs of the other groups.
     """
 
     original: Protocol
     protocol: Protocol
     clauses: tuple[str, ...]
-    found: tuple[ClauseDeclaration, ...]
+    inferred: tuple[ClauseDeclaration, ...]
     sizes: tuple[SizeProof, ...]
     solver: str
     network: Network
     faults: tuple[Fault, ...]
     unproved: tuple[str, ...]
     without: frozenset[FaultKind] = frozenset()
-    beside: tuple[Proof, ...] = ()
+    restricted: tuple[Proof, ...] = ()
     was_out_of_time: bool = False
     search_limits: tuple[str, ...] = ()
     """A description of each limit that kept a search from considering the whole spec."""
@@ -68,23 +68,26 @@ class Proof:
 
     @property
     def parts(self) -> tuple[Proof, ...]:
-        return (self, *self.beside)
+        return (self, *self.restricted)
 
     @property
-    def shown(self) -> bool:
+    def is_part_proved(self) -> bool:
         """Whether the properties of this part are proved for all sizes."""
         return bool(self.sizes) and all(size.proved for size in self.sizes)
 
     @property
     def proved(self) -> bool:
         """Whether the properties of all parts are proved for all sizes."""
-        return all(part.shown for part in self.parts)
+        return all(part.is_part_proved for part in self.parts)
 
     @property
     def not_decided(self) -> list[str]:
         """The properties of the spec that are not proved for every requested size."""
         proved = {
-            name for part in self.parts if part.shown for name in extract_claim_names(describe_proof_claims(part))
+            name
+            for part in self.parts
+            if part.is_part_proved
+            for name in extract_claim_names(describe_proof_claims(part))
         }
         counts = Counter(recovery.goal for recovery in self.recovery)
         proved |= {goal for goal, count in counts.items() if count == len(self.sizes)}

@@ -216,7 +216,7 @@ def proof_to_json(
                     not_shown=list(part.unproved),
                     invariant=_list_clause_texts(part),
                 )
-                for part in proof.beside
+                for part in proof.restricted
             ],
             solver=proof.solver,
             seconds=round(seconds, 3),
@@ -245,7 +245,7 @@ def _build_size_parts(proof: Proof) -> list[SizePart]:
 
 
 def _list_clause_texts(proof: Proof) -> list[str]:
-    return [clause.text for clause in proof.found]
+    return [clause.text for clause in proof.inferred]
 
 
 # Certificates --------------------------------------------------------------------------------------------------------

@@ -72,7 +72,7 @@ def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> Proof
 
 def _iter_invariants(proof: Proof) -> Iterator[syntax.PropertyItem]:
     """Yield the inferred invariant clauses and those that the spec declares."""
-    for text in (format_clauses(proof.found), proof.original.source.text):
+    for text in (format_clauses(proof.inferred), proof.original.source.text):
         for item in parse(Source("invariant", text)).items:
             if isinstance(item, syntax.PropertyItem) and item.keyword in ("invariant", "safety") and not item.without:
                 yield replace(item, keyword="invariant", description="")

@@ -87,7 +87,7 @@ class ProofResult(Result):
     @property
     def invariant(self) -> str:
         """The clauses that the search found, in the spec language. The text is empty if no search was needed."""
-        return format_clauses(tuple(clause for part in self.proof.parts for clause in part.found))
+        return format_clauses(tuple(clause for part in self.proof.parts for clause in part.inferred))
 
     def write_certificate(
         self, directory: str | PathLike[str], *, keep_cnf: bool = False, progress: Progress = ignore
@@ -244,7 +244,9 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
-    proof = replace(proof, original=protocol, beside=tuple(replace(part, original=protocol) for part in proof.beside))
+    proof = replace(
+        proof, original=protocol, restricted=tuple(replace(part, original=protocol) for part in proof.restricted)
+    )
     is_any_proved = any(size.proved for part in proof.parts for size in part.sizes)
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
     if failure is None or not failure.is_real:

@@ -199,7 +199,7 @@ def _write_files(proof: Proof, folder: Path, version: str, run: RunContext, cont
     first = _build_group(proof, files, run, contents)
     beside = [
         {"without": without_to_json(part.without), **_build_group(part, files, run, contents)}
-        for part in proof.beside
+        for part in proof.restricted
         if any(size.proved for size in part.sizes)
     ]
     proved = {part.without: [format_size(size.size) for size in part.sizes if size.proved] for part in proof.parts}

@@ -47,7 +47,7 @@ def add_recovery(
     """
     sizes = [size.size for size in proof.sizes if size.proved]
     # The safety proof may assume a network that reorders messages although the requested one does not.
-    if not sizes or proof.beside or find_unsupported(proof.protocol, wanted.network or proof.original.network):
+    if not sizes or proof.restricted or find_unsupported(proof.protocol, wanted.network or proof.original.network):
         return proof
     if goals is None:
         goals = [CAN_ELECT, *(claim.name for claim in list_recovers(proof.original))]
@@ -117,5 +117,5 @@ def _add_lemmas(proof: Proof, wanted: ProofOptions, run: RunContext) -> Proof | 
         results = {size.size: size for size in proofs}
         if all(size.proved for size in results.values()):
             sizes = tuple(results.get(size.size, size) for size in proof.sizes)
-            return replace(extended, found=(*proof.found, *added), sizes=sizes)
+            return replace(extended, inferred=(*proof.inferred, *added), sizes=sizes)
     return None

@@ -154,7 +154,7 @@ def search_invariants(chosen: list[str]) -> Iterator[tuple[str, str]]:
     for name in chosen:
         proof = prove(check(Source(f"{name}.elect", mended_text(name)))[0], ProofOptions())
         print(f"{name}: {'proved' if proof.proved else proof.unproved}", file=sys.stderr, flush=True)
-        yield name, "".join(one.text for one in proof.found)
+        yield name, "".join(one.text for one in proof.inferred)
 
 
 if __name__ == "__main__":

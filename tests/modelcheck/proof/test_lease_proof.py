@@ -25,7 +25,7 @@ def proved(text: str, *sizes: int | None) -> tuple[Proof, Proof]:
     """What is stated under all faults, and what is stated without pauses."""
     protocol, _ = check(Source("lease.elect", text))
     first = prove(protocol, ProofOptions(sizes, search=False, seconds=20.0))
-    (beside,) = first.beside
+    (beside,) = first.restricted
     assert beside.without == WITHOUT_PAUSE
     return first, beside
 
@@ -33,8 +33,8 @@ def proved(text: str, *sizes: int | None) -> tuple[Proof, Proof]:
 @pytest.mark.slow
 def test_lease_is_proved_for_any_number_of_clients() -> None:
     tokens, belief = proved(SPEC, 2, None)
-    assert tokens.shown, tokens.unproved
-    assert belief.shown, belief.unproved
+    assert tokens.is_part_proved, tokens.unproved
+    assert belief.is_part_proved, belief.unproved
     named = [[line.split(":")[0] for line in describe_proof_claims(part)] for part in (tokens, belief)]
     assert {"one_leader_per_token", "token_never_goes_backwards", "writes_follow_tokens"} <= set(named[0])
     assert "one_believes" not in named[0]
@@ -49,8 +49,8 @@ TOO_LONG = "timer deadline: 5 s ", "timer deadline: 15 s "
 @pytest.mark.slow
 def test_a_deadline_that_is_too_long_for_the_drift_is_not_proved() -> None:
     tokens, belief = proved(SPEC.replace(*TOO_LONG), 2)
-    assert tokens.shown, "which rests on no clock"
-    assert not belief.shown
+    assert tokens.is_part_proved, "which rests on no clock"
+    assert not belief.is_part_proved
     (size,) = belief.sizes
     failed = {one.file.title: one.open for one in size.answers if not one.shown}
     assert any("on timeout lease" in title for title in failed), failed
@@ -73,7 +73,7 @@ def test_long_deadline_is_proved_without_clock_drift() -> None:
     _, belief = proved(
         SPEC.replace(*TOO_LONG).replace("restart of client, pause of client, drift", "pause of client"), 2
     )
-    assert belief.shown, belief.unproved
+    assert belief.is_part_proved, belief.unproved
 
 
 @pytest.mark.sampled(2)
@@ -94,7 +94,7 @@ def test_each_clause_is_needed(left_out: str) -> None:
     assert len(kept) == len(protocol.properties) - 1
     text = "\n\n".join(part for part in SPEC.split("\n\n") if not part.startswith(f"invariant {left_out}"))
     first, belief = proved(text, 2)
-    assert not (first.shown and belief.shown)
+    assert not (first.is_part_proved and belief.is_part_proved)
 
 
 @pytest.mark.slow

@@ -218,7 +218,9 @@ def test_recheck_detects_altered_without_clause(proof: Proof, tmp_path: Path) ->
     """The properties are those of the spec, with the faults that the spec leaves out."""
     stricter = WATCHDOG.replace("none_is_missed without pause", "none_is_missed")
     original, _ = check(Source("watchdog.elect", stricter))
-    forged = replace(proof, original=original, beside=tuple(replace(p, original=original) for p in proof.beside))
+    forged = replace(
+        proof, original=original, restricted=tuple(replace(p, original=original) for p in proof.restricted)
+    )
     save_certificate(forged, tmp_path / "forged", "0", DEFAULT_RUN)
     assert not rechecked(tmp_path / "forged").holds
 
@@ -261,9 +263,9 @@ check small: 3 nodes
 def test_inferred_clauses_are_saved_with_their_excluded_faults(tmp_path: Path) -> None:
     found = proved(FOUND, 3, search=True)
     assert found.proved, [part.unproved for part in found.parts]
-    (beside,) = found.beside
-    assert beside.found
-    assert all(" without restart" in clause.text for clause in beside.found)
+    (beside,) = found.restricted
+    assert beside.inferred
+    assert all(" without restart" in clause.text for clause in beside.inferred)
     assert found.protocol is beside.protocol
     save_certificate(found, tmp_path / "found", "0", DEFAULT_RUN)
     again = rechecked(tmp_path / "found", found.original, 20.0)
@@ -276,4 +278,4 @@ def test_liveness_property_gets_no_proof_group() -> None:
         "check small", "recovers one_beats without pause, restart: exists n in node: true\n\ncheck small"
     )
     proof = prove(check(Source("watchdog", text))[0], ProofOptions((2,), search=False))
-    assert [one.without for one in proof.beside] == [RESTART, PAUSE]
+    assert [one.without for one in proof.restricted] == [RESTART, PAUSE]

@@ -25,7 +25,7 @@ def test_backward_search_finds_invariant() -> None:
     protocol = check(Source("election.elect", ELECTION))[0]
     proof = prove(protocol, ProofOptions((3, None)))
     assert proof.proved
-    assert proof.found
+    assert proof.inferred
 
 
 @pytest.mark.slow
