@@ -55,7 +55,8 @@ def _intern(operator: str, arguments: tuple[Term, ...], sort: str, name: str = "
     key = (operator, arguments, sort, name, value)
     result = _interned.get(key)
     if result is None:
-        result = _interned[key] = Term(operator, arguments, sort, name, value)
+        # Another thread may have added the term since the lookup, and `equal` treats two copies as different values.
+        result = _interned.setdefault(key, Term(operator, arguments, sort, name, value))
     return result
 
 
