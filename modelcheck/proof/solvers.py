@@ -84,6 +84,11 @@ BEGIN, END = "(push 1)", "(pop 1)"
 QUANTIFIER_FREE_TACTIC = "(then solve-eqs (using-params smt :auto_config false :relevancy 0))"
 """Inlines the named subterms and turns off relevancy propagation, which halves the time of large recovery queries."""
 
+FULL_CORE_SHARE = 0.8
+"""The share of its time limit that a query must have spent on a core for a timeout to be final."""
+MAX_SLOWDOWN = 10.0
+"""The largest factor by which a time limit is extended on a busy machine."""
+
 SolverResponse = tuple[str, tuple[str, ...]]
 """The answer to one query (`unsat`, `sat`, `unknown` or an error message), and its unsat core if one was requested."""
 
@@ -198,14 +203,26 @@ def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
         _thread.running.remove(context)
 
 
+def _run_z3_with_cpu_limit(text: str, seconds: float) -> str:
+    """Run a single query. If it timed out because it had only a part of a core, run it again for longer."""
+    started, cpu_started = time.monotonic(), time.thread_time()
+    output = _run_z3(text, seconds)
+    elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
+    if elapsed < seconds or used > FULL_CORE_SHARE * seconds or not output.startswith(UNDECIDED):
+        return output
+    return _run_z3(text, seconds * min(elapsed / max(used, 1e-3), MAX_SLOWDOWN))
+
+
 def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple[str, list[str]]:
     """Return Z3's answer to a single quantifier-free query, and the results of the `eval` commands after it.
+
+    The limit is in CPU seconds, so that a busy machine does not change the answer.
 
     Raises MissingSolverError, or like `run.check`.
     """
     text = text.replace("\n(check-sat)\n", f"\n(check-sat-using {QUANTIFIER_FREE_TACTIC})\n")
     with open_z3_pool(run) as pool:
-        answer, *values = pool.call(_run_z3, text, seconds).splitlines() or ["no answer"]
+        answer, *values = pool.call(_run_z3_with_cpu_limit, text, seconds).splitlines() or ["no answer"]
     return answer, values
 
 

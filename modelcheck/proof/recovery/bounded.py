@@ -23,6 +23,7 @@ from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.protocol import IN_EVERY_STATE, Compare, Comparison, Constant, Property, Protocol, Read, Self
 from oneleader.spec.types import NatType, ProcessType
 
@@ -49,10 +50,10 @@ def prove_recovers(
     selected = [other for other in properties if model.only is None or other.name in model.only]
     verified = tuple(other.name for other in selected if other.kind in IN_EVERY_STATE)
 
+    seconds = QUERY_SECONDS if find_local_quorum(model.protocol) is None else OWN_QUORUM_SECONDS
+
     def is_proved(invariant: tuple[Claim, ...]) -> bool:
-        return is_provable(
-            setting, invariant, claim.name, OWN_QUORUM_SECONDS if claim.quorum_is_own else QUERY_SECONDS, run
-        )
+        return is_provable(setting, invariant, claim.name, seconds, run)
 
     try:
         known = (*_encode_verified(setting, verified), *(_encode_bounds(setting, model) if assumes_bounds else ()))
