@@ -29,7 +29,7 @@ def told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, set[str]]
     monkeypatch.setattr(TcpTransport, "certificate_ends", 1.0)
 
     async def look(node: Node) -> None:
-        node.telling.leaders.record_own_leadership(1)
+        node.announcer.leaders.record_own_leadership(1)
         node.replica.counts.sent["vote"] += 1
         for family in text_string_to_metric_families(metrics_of(node).decode()):
             found.update({one.name: set(one.labels) for one in family.samples})

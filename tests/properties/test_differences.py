@@ -60,10 +60,10 @@ def two_of(found: Explored, chance: Random) -> InclusionProblem:
         two = align_models(old, new, row, row.sizes[0], Options(), seen)
     except SpecError:
         assume(False)
-    for model in (two.mine, two.other):
+    for model in (two.subject, two.other):
         start = take_initial_step(model)
         assume(start.state is not None and start.beyond is None)
-    return two if chance.random() < 0.5 else two.turned
+    return two if chance.random() < 0.5 else two.reversed
 
 
 def confirmed(run: DivergentRun) -> None:
@@ -75,11 +75,11 @@ def confirmed(run: DivergentRun) -> None:
     assert len(trace) == run.length == len(run.events)
     for happened in run.events[:-1]:
         assert happened.both is not None
-        assert run.two.is_indistinguishable(happened.both)
+        assert run.problem.is_indistinguishable(happened.both)
     if run.events:
-        mine, other = run.events[-1].mine.state, run.events[-1].other
+        mine, other = run.events[-1].subject.state, run.events[-1].other
         parted = mine is None or other is None or other.state is None
-        assert parted or not run.two.is_indistinguishable(StatePair(mine, other.state))  # type: ignore[arg-type, union-attr]
+        assert parted or not run.problem.is_indistinguishable(StatePair(mine, other.state))  # type: ignore[arg-type, union-attr]
 
 
 @needs_compiler
@@ -143,8 +143,8 @@ def parting(two: InclusionProblem, mine: State, other: State, deep: int) -> Iter
         return
     if deep == 0:
         return
-    for step in dict.fromkeys(one.step for one in list_successors(two.mine, mine)):
-        for after in taken_alone(two.mine, mine, step):
+    for step in dict.fromkeys(one.step for one in list_successors(two.subject, mine)):
+        for after in taken_alone(two.subject, mine, step):
             for then in taken_alone(two.other, other, step):
                 yield from (1 + more for more in parting(two, after, then, deep - 1))
 
@@ -154,9 +154,9 @@ def parting(two: InclusionProblem, mine: State, other: State, deep: int) -> Iter
 def test_reference_diff_matches_run_enumeration(found: Explored, chance: Random) -> None:
     """Without bounds, failures and counted faults, which end runs in ways of their own."""
     two = two_of(found, chance)
-    for model in (two.mine, two.other):
+    for model in (two.subject, two.other):
         assume(not model.bounded_faults and model.protocol.clocks is None)
-    start = take_initial_step(two.mine).state, take_initial_step(two.other).state
+    start = take_initial_step(two.subject).state, take_initial_step(two.other).state
     assert None not in start
     searched = reference.search(two, Limits(max_depth=DEEPEST))
     assume(not searched.reached)

@@ -123,14 +123,14 @@ def test_mutant_classification_matches_reference(found: Explored, chance: Random
     # Few of them are noticed, so those are preferred.
     mistake = next((one for one in some if by_the_reference(one.protocol).answer is Answer.VIOLATED), some[0])
     judge = Classifier(protocol, protocol.checks[0], Options(Limits(threads=1), only=ONLY))
-    fate = judge(MutantResult(mistake, UnclassifiedMutant(""), ()), Stage.FATE).fate
+    fate = judge(MutantResult(mistake, UnclassifiedMutant(""), ()), Stage.FATE).classification
     event(type(fate).__name__)
     assert isinstance(fate, KilledMutant) == (by_the_reference(mistake.protocol).answer is Answer.VIOLATED)
     if isinstance(fate, KilledMutant):
         return
     (row,) = protocol.checks[0].rows
     two = align_models(mistake.protocol, protocol, row, row.sizes[0], Options())
-    gained, lost = searched(two), searched(two.turned)
+    gained, lost = searched(two), searched(two.reversed)
     if gained.run is None and not gained.is_complete:
         assert isinstance(fate, UnclassifiedMutant)
     elif (run := gained.run or lost.run) is not None:

@@ -67,9 +67,9 @@ def told(seed: int) -> str:
     except UnprovableError:
         return "not covered"
     assert not found.undecided
-    if found.stray is not None:
+    if found.unmatched is not None:
         assert not is_same, full
-        assert list(describe_unmatched_step(found.stray))
+        assert list(describe_unmatched_step(found.unmatched))
         return "another step"
     both = build_model_pair(pair, SIZE)
     assert find_unmatched_step(both, 20) is None, (full, core)

@@ -38,7 +38,7 @@ def in_one_table(explorer: Explorer, limits: Limits) -> Found:
 def by_team(explorer: Explorer, limits: Limits, team: WorkerPool, kept: Path | None = None) -> tuple[Found, str]:
     """With its remarks."""
     with ShardedSearch(explorer, limits, Distribution(team), kept) as search:
-        return found_by(search), "\n".join(search.remarks)
+        return found_by(search), "\n".join((*search.resume_remarks, *search.remarks))
 
 
 def by_workers(explorer: Explorer, limits: Limits, workers: int = 1, kept: Path | None = None) -> tuple[Found, str]:
