@@ -313,7 +313,8 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
             + (f"; {recovery}" if recovery else "")
         )
     partly = f" for {unknown} (proved for {proved})" if proved else ""
-    return f"{name}: unknown{partly}" + (f"; proved {exclusive}" if exclusive else "")
+    only = f"; the safety properties are not proved, but the lease layer ensures {exclusive}" if exclusive else ""
+    return f"{name}: unknown{partly}{only}"
 
 
 def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:

@@ -224,7 +224,7 @@ def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
         proof = add_recovery(proof, options, run.within(options.recovery_seconds))
     except OutOfTimeError:
         return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
-    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)
+    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
 
 
 def _may_reuse(task: ProofTask, run: RunContext) -> bool:

@@ -73,7 +73,10 @@ def _reuse_earlier_run(task: _ModelTask, _: RunContext) -> Exploration | Reason:
 
 
 def _check_safety(task: _ModelTask, run: RunContext) -> Exploration | Reason:
-    """Search with the engine that `engines` chooses. A large search switches to `adaptive_por`."""
+    """Search with the engine that `engines` chooses. A large search switches to `adaptive_por`.
+
+    If safety holds, the model is still undecided until its liveness properties are checked.
+    """
     options = task.options.with_limits(run=run, seconds=task.max_seconds)
     exploration = report_bad_initial_state(task.model) or search_safety(task.model, options, task.on_remark)
     if exploration.answer is not Answer.HOLDS or not liveness_properties(task.model):

@@ -136,6 +136,10 @@ def _write_outputs(result: ProofResult, request: ProveOptions, context: RunConte
         stale_note = " (it still contains an older one)" if request.out.exists() else ""
         print(f"  nothing was proved, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
         return
-    with exit_on_error(str(request.out)):
-        result.save_certificate(request.out, context, keep_cnf=request.keep_cnf)
+    try:
+        with exit_on_error(str(request.out)):
+            result.save_certificate(request.out, context, keep_cnf=request.keep_cnf)
+    except KeyboardInterrupt:
+        print(f"  interrupted, so no certificate was written to {request.out}", file=sys.stderr)
+        raise
     print(f"  saved the certificate; to verify it, run: oneleader recheck {request.out}", file=sys.stderr)
