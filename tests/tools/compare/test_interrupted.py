@@ -1,8 +1,8 @@
-"""Ctrl-C ends a comparison, and is no answer about a size."""
+"""Ctrl-C ends a comparison, and is not an answer about a size."""
 
 import pytest
 
-from oneleader.modelcheck.fault_tolerance.scenarios import INTERRUPTED, Answer, ScenarioResult
+from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.search.checks import Options
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
@@ -12,7 +12,7 @@ from oneleader.tools.compare.result import ProofStatus
 
 def test_interrupt_during_tolerance_analysis_propagates(monkeypatch):
     def survives(_protocol, _sizes, scenario):
-        return ScenarioResult(scenario, Answer.UNKNOWN, (), 0, 0.0, INTERRUPTED)
+        return ScenarioResult(scenario, Answer.UNKNOWN, (), 0, 0.0, "interrupted", is_interrupted=True)
 
     monkeypatch.setattr(sizes, "check_size", lambda *_: None)
     raft = load(list_builtin_specs()["raft"])[0]

@@ -38,7 +38,7 @@ class ScriptedApi(Api):
         answer = super().handle(request)
         if self.script and request.method == "PUT" and answer.code == 200:
             front, faults = self.script.pop(0)
-            front.wrong = faults
+            front.active_faults = faults
         return answer
 
 
