@@ -43,6 +43,8 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
         missing = sum(gap.steps for gap in verdict.explanation.gaps)
         caveat = f", assuming {_count(missing, 'step')} that the logs do not cover" if missing else ""
         yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
+        if not verdict.explanation.leaderships:
+            yield "  warning: no node leads in this run. If one did, check the rule that should match its line."
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"
@@ -82,7 +84,8 @@ def _describe_explanation(verdict: LogVerdict, run: Explanation) -> Iterator[str
         "and was replayed with the reference semantics."
     )
     yield f"  required to have a line: {', '.join(verdict.always_logged) or 'nothing, so any step may be hidden'}"
-    yield f"  assumed without a line: {_count(sum(run.hidden_steps.values()), 'step')}"
+    in_gaps = f", including {missing:,} in gaps" if (missing := sum(gap.steps for gap in run.gaps)) else ""
+    yield f"  assumed without a line: {_count(sum(run.hidden_steps.values()), 'step')}{in_gaps}"
     yield from (f"  {count:>7,}  {event}" for event, count in run.hidden_steps.items())
     if run.starts_at is not None:
         yield f"  assumed start: the spec's initial state, but in {verdict.counter} {run.starts_at}"

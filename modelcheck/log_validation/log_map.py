@@ -129,6 +129,8 @@ def parse_map(name: str, text: str, protocol: Protocol) -> LogMap:
     except tomllib.TOMLDecodeError as error:
         line = re.search(r"at line (\d+)", str(error))
         hint = "write regular expressions in single quotes, and each rule under its own [[line]]"
+        if not name.endswith(".toml"):
+            hint = "the first name after --logs must be a map, such as `etcd` or a TOML file"
         raise LogInputError(f"{name}:{line[1] if line else len(text.splitlines())}: {error}; {hint}") from None
     lines = text.split("\n")
     top = _Table(name, lines, 0, document, protocol)

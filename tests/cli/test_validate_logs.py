@@ -211,3 +211,16 @@ def test_replay_rejects_a_run_with_missing_steps(tmp_path, monkeypatch, is_dropp
         (tmp_path / name).write_text(text)
     with pytest.raises(replay.ReplayError):
         api.validate_logs(api.load("raft"), tmp_path / "map.toml", [tmp_path / name for name in "abc"])
+
+
+def test_acceptance_without_a_leader_is_flagged(run):
+    """A rule that misses the leader's lines would otherwise hide two leaders without a sign."""
+    blind = run(log_map=MAP.replace("candidate|leader|follower", "candidate|follower"), a=A, b=B, c=C)
+    assert (blind.returncode, "warning" in blind.stdout) == (0, True)
+    assert "warning" not in run(a=A, b=B, c=C).stdout
+
+
+def test_log_in_place_of_the_map_is_explained(tmp_path):
+    (tmp_path / "a.log").write_text(A)
+    result = run_cli("validate-trace", "raft", "--logs", "a.log", "a.log", cwd=tmp_path)
+    assert (result.returncode, "--logs" in result.stderr) == (2, True)
