@@ -215,9 +215,14 @@ def test_replay_rejects_a_run_with_missing_steps(tmp_path, monkeypatch, is_dropp
 
 def test_acceptance_without_a_leader_is_flagged(run):
     """A rule that misses the leader's lines would otherwise hide two leaders without a sign."""
-    blind = run(log_map=MAP.replace("candidate|leader|follower", "candidate|follower"), a=A, b=B, c=C)
+    logs = {
+        "a": "I am a\ncandidate in 1\nleader in 1\n",
+        "b": "I am b\nfollower in 0\n",
+        "c": "I am c\nfollower in 0\n",
+    }
+    blind = run(log_map=MAP.replace("candidate|leader|follower", "candidate|follower"), **logs)
     assert (blind.returncode, "warning" in blind.stdout) == (0, True)
-    assert "warning" not in run(a=A, b=B, c=C).stdout
+    assert "warning" not in run(**logs).stdout
 
 
 def test_log_in_place_of_the_map_is_explained(tmp_path):

@@ -11,12 +11,12 @@ from hypothesis import given
 from oneleader import api
 from oneleader.modelcheck.analysis.reductions import ALL, DEAD_MESSAGES, REBASED, SYMMETRY, compute_reductions
 from oneleader.modelcheck.base.outcome import Limits
-from oneleader.modelcheck.liveness import packed_graph
 from oneleader.modelcheck.liveness.arrays import copy_edges, evaluate_goal
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
 from oneleader.modelcheck.liveness.phases import Phase
+from oneleader.modelcheck.native import tiers
 from oneleader.modelcheck.native.emit import emit
 from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.engine import NativeSearch, compile_tiered
@@ -68,7 +68,7 @@ def assert_same_graphs(model, claim, wanted):
     arguments = prepared, goals_of(claim), compute_reductions(prepared, wanted, covers=False)
     shared = compile_with_goals(*arguments, model.protocol)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(packed_graph, "plan_tiers", lambda program, _: plan_tiers(replace(program, is_shared=False)))
+        patch.setattr(tiers, "plan_tiers", lambda program, _: plan_tiers(replace(program, is_shared=False)))
         specialized = compile_with_goals(*arguments)
     assert describe_graphs(shared) == describe_graphs(specialized)
 
