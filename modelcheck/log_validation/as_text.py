@@ -40,8 +40,7 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
     nodes = _count(len(verdict.nodes), "node")
     progress = f"{verdict.explained_events:,} of {_count(verdict.events, 'event')} explained"
     if verdict.explanation is not None:
-        missing = sum(gap.steps for gap in verdict.explanation.gaps)
-        caveat = f", assuming {_count(missing, 'step')} that the logs do not cover" if missing else ""
+        caveat = _describe_assumptions(verdict.explanation)
         yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
         if not verdict.explanation.leaderships:
             yield "  warning: no node leads in this run. If one did, check the rule that should match its line."
@@ -58,6 +57,13 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
         yield from _describe_explanation(verdict, verdict.explanation)
     yield from (f"  note: {note}" for note in verdict.notes)
     yield from (f"  to decide: {advice}" for advice in verdict.advice)
+
+
+def _describe_assumptions(run: Explanation) -> str:
+    missing = sum(gap.steps for gap in run.gaps)
+    assumptions = [f"{_count(missing, 'step')} that the logs do not cover"] if missing else []
+    assumptions += [f"that crashes undid {_count(len(run.undone), 'event')}"] if run.undone else []
+    return f", assuming {' and '.join(assumptions)}" if assumptions else ""
 
 
 def _describe_rejection(rejection: Rejection, counter: str) -> Iterator[str]:

@@ -118,9 +118,16 @@ class Search:
             # Events without a counter value may follow hidden steps beyond the last logged value.
             if self._advance(top + (retreat if top == self.last else 0), is_thorough=True):
                 return None
-            if (refutation := refute(self.cluster, floor - retreat, top)) is not None:
-                return self._approach(refutation)
+            # Each counter value in which several logs have a gap multiplies the solver's work, so single ones go first.
+            levels = self._list_levels(floor, top) if retreat == RETREATS[0] else []
+            for low, high in (*zip(levels, levels, strict=True), (floor - retreat, top)):
+                if (refutation := refute(self.cluster, low, high)) is not None:
+                    return self._approach(refutation)
         return Undecided(floor, top)
+
+    def _list_levels(self, low: int, high: int) -> list[int]:
+        """Return the counter values from `low` to `high` at which there are events."""
+        return sorted(set(self.levels[bisect_left(self.levels, low) : bisect_right(self.levels, high)]))
 
     def _approach(self, refutation: Refutation) -> Refutation:
         """Extend the run as far as possible towards the unexplained event, to show what led to it."""

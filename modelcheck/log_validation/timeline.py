@@ -129,10 +129,11 @@ def _order_segments(segments: Sequence[Segment], timeline: Timeline) -> list[Seg
         return segment.counters[:1], segment.counters[-1:], -int(rotation[1]) if rotation else 0
 
     ordered: list[Segment] = []
+    seen: list[Line] = []
     for segment in sorted(usable, key=get_order):
-        repeated = _count_repeated(ordered[-1].lines, segment.lines) if ordered else 0
-        if repeated < len(segment.lines):
-            ordered.append(segment._replace(lines=segment.lines[repeated:]))
+        if new_lines := segment.lines[_count_repeated(seen, segment.lines) :]:
+            ordered.append(segment._replace(lines=new_lines))
+            seen += new_lines
     for earlier, later in pairwise(ordered):
         is_continued = later.lines[0].number > next(s for s in usable if s.file == later.file).lines[0].number
         if not is_continued and (later.counters[0] < earlier.counters[-1] or later.counters[-1] == earlier.counters[0]):

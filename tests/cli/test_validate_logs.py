@@ -110,12 +110,20 @@ def test_lost_lines_are_a_gap(decide, between, answer):
     assert decide(a=A, b=silent, c=C)["answer"] == answer
 
 
-def test_crash_undoes_only_lines_marked_before_sync(decide):
+def test_crash_undoes_only_lines_marked_before_sync(decide, run):
     logs = {"a": A, "b": B, "c": "I am c\nfollower in 0\ncandidate in 1\nI am c\nfollower in 0\nfollower in 2\n"}
     assert decide(**logs)["answer"] == "not explained"
     marked = "[[line]]\nmatch = 'candidate in (?P<t>\\d+)'\nstate = { term = '$t' }\nbefore_sync = true\n"
-    verdict = decide(log_map=MAP.replace("[[line]]\n", marked + "[[line]]\n", 1), **logs)
+    log_map = MAP.replace("[[line]]\n", marked + "[[line]]\n", 1)
+    assert "crashes undid 1 event" in run(log_map=log_map, **logs).stdout.splitlines()[0]
+    verdict = decide(log_map=log_map, **logs)
     assert [(line["file"], line["line"]) for line in verdict["explanation"]["undone"]] == [("c.log", 3)]
+
+
+def test_file_may_overlap_several_earlier_files(decide):
+    lines = [f"I am a, follower in {term}\n" for term in range(1, 8)]
+    verdict = decide("--nodes", "3", a="".join(lines[:4]), b="".join(lines[1:5]), c="".join(lines[2:]))
+    assert (verdict["answer"], verdict["events"]) == ("explained", len(lines))
 
 
 def test_log_text_stays_text(run):

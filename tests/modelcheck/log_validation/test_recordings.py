@@ -78,6 +78,17 @@ def test_fault_is_found_in_logs_that_begin_mid_run_and_lack_a_node(tmp_path):
 
 
 @pytest.mark.slow
+def test_two_leaders_are_rejected_in_logs_that_show_nothing_else(tmp_path):
+    logs = [[f"{name * 16} became leader at term 900\n"] for name in "ab"]
+    assert_rejected("etcd", write_logs(tmp_path, logs), 900)
+
+
+def test_key_of_a_slow_request_is_not_an_event(tmp_path):
+    slow = 'etcdserver: read-only range request "key:\\"db became leader at term 3\\" " took too long (1s) to execute\n'
+    assert validate("etcd", write_logs(tmp_path, [[f"{'a' * 16} became follower at term 2\n", slow]]))
+
+
+@pytest.mark.slow
 def test_corrupt_term_is_rejected_without_climbing_to_it(tmp_path):
     logs = read_recording("etcd-text-3")
     node, index, match = find_lines(logs, r"(\w+) became leader")[3]
