@@ -42,8 +42,8 @@ def _describe_verdict(verdict: LogVerdict) -> Iterator[str]:
     if verdict.explanation is not None:
         caveat = _describe_assumptions(verdict.explanation)
         yield f"{verdict.protocol}: a run explains all {_count(verdict.events, 'event')} of {nodes}{caveat}"
-        if not verdict.explanation.leaderships:
-            yield "  warning: no node leads in this run. If one did, check the rule that should match its line."
+        if not verdict.explanation.shows_leader:
+            yield "  warning: no line shows a leader. If a node led, check the rule that should match its line."
     elif verdict.rejection is not None and verdict.reason is None:
         line = verdict.rejection.line
         place = f"{line.file}:{line.line} in {verdict.counter} {verdict.rejection.counter}"

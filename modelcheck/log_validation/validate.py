@@ -193,11 +193,13 @@ def _explain(search: Search) -> Explanation:
                 gaps[
                     timeline.gaps.get(position) or f"in the crash before {timeline.events[position].line.location}"
                 ] += 1
+    logged = (step for step in search.run if step.before.position < step.after.position)
     form_count = cluster.table.form_count
     ages = (step.before.counter - step.received // form_count for step in steps if step.received is not None)
     return Explanation(
         steps=len(steps),
         leaderships=leaderships,
+        shows_leader=any(cluster.table.views[step.after.shape][-1] for step in logged),
         starts_at=search.base if search.base > cluster.table.initial_counter else None,
         hidden_steps=dict(hidden.most_common()),
         gaps=[GapSteps(where, count) for where, count in gaps.most_common()],

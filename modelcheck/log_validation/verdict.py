@@ -38,6 +38,7 @@ class Explanation(Part, kw_only=True):
 
     steps: Count
     leaderships: Annotated[Count, with_description("The number of different pairs of a leader and its token.")]
+    shows_leader: Annotated[bool, with_description("Whether a node leads when it writes a matching line.")]
     starts_at: Annotated[
         Count | None,
         with_description(
