@@ -188,11 +188,8 @@ class Graph:
             messages = (event.sent_counter * count + form for form in claim.sends)
             if not any(map(self.window.is_available, messages)):
                 return
-        received: list[int | None] = [None]
-        if claim.receives and event.received_counter is not None:
-            received = [event.received_counter * count + form for form in claim.receives]
         target = self._number(node, position + 1, shape, counter)
-        self.edges += (Edge(source, target, message, (), None, None) for message in received)
+        self.edges += (Edge(source, target, message, (), None, None) for message in self._list_received(event))
 
     def _reach_break(self, node: int, position: int) -> None:
         """Let a crash undo the events before a position, now that the node can have written them."""
@@ -207,12 +204,25 @@ class Graph:
         move = self.cluster.table.restart(shape)
         if move is None:
             return
+        first_edge = len(self.edges)
         if excuse is not None and position in timeline.gaps:
             self._add_edge(source, position, move, excuse)
         elif position < self.ends[node] and self.cluster.describes(
             timeline.events[position], move.target, counter + move.rise
         ):
             self._add_edge(source, position + 1, move, excuse)
+        # A crash undoes a step of this node, but the message that the step received must still have been sent.
+        undone = timeline.events[self.vertices[source].position : position]
+        receipts = [event for event in undone if event.claim.receives and event.received_counter is not None]
+        if receipts and len(self.edges) > first_edge:
+            edge = self.edges.pop()
+            self.edges += (edge._replace(received=message) for message in self._list_received(receipts[-1]))
+
+    def _list_received(self, event: Event) -> list[int | None]:
+        """Return the messages of which an event received one, or only None if it does not identify any."""
+        if not event.claim.receives or event.received_counter is None:
+            return [None]
+        return [event.received_counter * self.cluster.table.form_count + form for form in event.claim.receives]
 
     def _get_choices(self, vertex: Vertex, event: Event | None) -> tuple[list[Move], list[Move]]:
         """Return the moves that may be hidden at a vertex, and those that can have written its next event."""

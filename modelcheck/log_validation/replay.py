@@ -34,8 +34,10 @@ def replay(cluster: Cluster, base: int, run: Sequence[RunStep]) -> tuple[Trace, 
         cluster.context.check()
         successor = None
         if move is not None:
-            step = move.step if received is None else move.step._replace(packet=table.decode(received))
-            _require(step.packet is None or step.packet in sent, "a message is received before it is sent")
+            packet = move.step.packet if received is None else table.decode(received)
+            _require(packet is None or packet in sent, "a message is received before it is sent")
+            # The message of a restart is that of the step which the crash has undone.
+            step = move.step if move.received is None else move.step._replace(packet=packet)
             successor = _take_step(cluster, state, step)
             assert successor.state is not None
             recent.append((state, successor))

@@ -83,6 +83,15 @@ def test_two_leaders_are_rejected_in_logs_that_show_nothing_else(tmp_path):
     assert_rejected("etcd", write_logs(tmp_path, logs), 900)
 
 
+@pytest.mark.slow
+def test_crash_does_not_undo_the_heartbeats_of_two_leaders(tmp_path):
+    logs = [
+        [f"{node * 16} became follower at term 2\n", f"{node * 16} elected leader {leader * 16} at term 2\n"]
+        for node, leader in ("ab", "ca")
+    ]
+    assert_rejected("etcd", write_logs(tmp_path, logs), 2)
+
+
 def test_key_of_a_slow_request_is_not_an_event(tmp_path):
     slow = 'etcdserver: read-only range request "key:\\"db became leader at term 3\\" " took too long (1s) to execute\n'
     assert validate("etcd", write_logs(tmp_path, [[f"{'a' * 16} became follower at term 2\n", slow]]))
