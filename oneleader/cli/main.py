@@ -12,7 +12,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from functools import cache
 from importlib import import_module
 from io import TextIOWrapper
@@ -24,7 +24,6 @@ from oneleader import __version__, format_install_command
 from oneleader.cli.options.builder import build_command
 from oneleader.cli.status_line import show_status_when_slow
 from oneleader.cli.terminal import filter_standard_streams
-from oneleader.modelcheck.base.signals import unwind_on_sigterm
 
 COMMANDS: Mapping[str, str] = {
     "check": "checking.CheckOptions",
@@ -86,12 +85,19 @@ def _make_runner(name: str) -> Callable[[Any], None]:
             or getattr(options, "progress", None) is False
         )
         with (
-            nullcontext() if name in INTERACTIVE_COMMANDS else unwind_on_sigterm(),
+            nullcontext() if name in INTERACTIVE_COMMANDS else _unwind_on_sigterm(),
             nullcontext() if is_silent else show_status_when_slow(f"running {name}"),
         ):
             import_module(f"oneleader.cli.{module}").run(options)
 
     return run
+
+
+def _unwind_on_sigterm() -> AbstractContextManager[None]:
+    # `oneleader run` does not get here, and must not import the checker.
+    from oneleader.modelcheck.base.signals import unwind_on_sigterm
+
+    return unwind_on_sigterm()
 
 
 SECTIONS = {
