@@ -55,9 +55,9 @@ class FalseClauseError(InputError):
 class ProofResult(Result):
     """The result of `prove`. Its `answer` is `"proved"`, `"violated"` or `"unknown"`."""
 
-    def __init__(self, proof: Proof, failure: ProofFailure | None, seconds: float, warnings: tuple[str, ...]) -> None:
+    def __init__(self, proof: Proof, wrong: ProofFailure | None, seconds: float, warnings: tuple[str, ...]) -> None:
         self.proof = proof
-        self.failure = failure
+        self.failure = wrong  # The name of the parameter is released.
         self.seconds = seconds
         self.warnings = warnings
 
