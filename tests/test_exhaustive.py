@@ -130,7 +130,7 @@ def test_an_incomplete_match_is_found() -> None:
     text = """
 def told(kind):
     match kind:
-        case FaultKind.CRASH:
+        case ir.FaultKind.CRASH:
             return "down"
         case _:
             return ""

@@ -142,7 +142,7 @@ def run(texts: list[str], folder: Path) -> list[str]:
         timeout=600,
         check=False,
     )
-    outputs = LOGGED_STATUS.sub("", result.stdout).split(SEPARATOR)[1:]
+    outputs = [LOGGED_STATUS.sub("", output) for output in result.stdout.split(SEPARATOR)[1:]]
     return [re.sub(r"[ \t]+$", "", output, flags=re.MULTILINE) for output in outputs]
 
 
