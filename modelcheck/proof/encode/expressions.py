@@ -34,7 +34,7 @@ from oneleader.modelcheck.proof.encode.values import (
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.traversal import find_nodes
+from oneleader.spec.traversal import contains_node, find_nodes
 from oneleader.spec.types import IntType, ProcessType, SetType, kind_of
 
 
@@ -280,9 +280,8 @@ def _add_by_cases(
 ) -> logic.Term | None:
     """Encode a sum such as `term + skip` as a case split on a small addend, or return None if it has no such form."""
     # A ballot such as `round * size(node) + rank` has its own encoding.
-    if expression.operator is not ir.Operator.PLUS or any(
-        node.operator is ir.Operator.TIMES for node in find_nodes(expression, ir.Arithmetic)
-    ):
+    has_product = any(node.operator is ir.Operator.TIMES for node in find_nodes(expression, ir.Arithmetic))
+    if expression.operator is not ir.Operator.PLUS or has_product or contains_node(expression, ir.Size | ir.Apply):
         return None
     for addend, encoded, other in ((expression.right, right, left), (expression.left, left, right)):
         values = _find_value_range(addend, encoded, setting)

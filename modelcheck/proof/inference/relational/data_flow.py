@@ -40,19 +40,21 @@ def list_effects(protocol: Protocol) -> tuple[Effect, ...]:
     effects: list[Effect] = []
     for at, handler in enumerate(protocol.handlers):
         earlier = [other for other in protocol.handlers[:at] if _have_same_trigger(other, handler)]
-        guards = tuple(_expand(protocol, item.guard) for item in (*earlier, handler) if item.guard is not None)
+        guards = tuple(test for item in (*earlier, handler) for test in _list_forms(protocol, item.guard))
         effects += _iter_effects(protocol, handler, handler.body, {}, guards)
     return tuple(effects)
 
 
-def _expand(protocol: Protocol, condition: ir.Expression) -> ir.Expression:
-    """Inline the definitions in a condition, except for those about sets, which may be quorum tests."""
+def _list_forms(protocol: Protocol, condition: ir.Expression | None) -> tuple[ir.Expression, ...]:
+    """Return a condition as written, and with its definitions inlined. Those about sets stay, as quorum tests must."""
+    if condition is None:
+        return ()
     about_sets = [
         definition.name
         for definition in protocol.definitions
         if any(isinstance(getattr(node, "type", None), SetType) for node in walk_with_callees(protocol, definition))
     ]
-    return inline_definitions(condition, protocol, keep=about_sets)
+    return tuple(dict.fromkeys((condition, inline_definitions(condition, protocol, keep=about_sets))))
 
 
 def _have_same_trigger(first: ir.Handler, second: ir.Handler) -> bool:
@@ -76,11 +78,7 @@ def _iter_effects(
             case ir.If(arms):
                 inner = tests
                 for arm in arms:
-                    inner += (
-                        ()
-                        if arm.condition is None
-                        else (substitute_locals(_expand(protocol, arm.condition), bindings),)
-                    )
+                    inner += substitute_locals(_list_forms(protocol, arm.condition), bindings)
                     yield from _iter_effects(protocol, handler, arm.body, bindings, inner)
             case ir.Let(local, value):
                 bindings[local] = substitute_locals(value, bindings)
