@@ -173,7 +173,8 @@ recovers all_rest: forall n in node: n.rested
     )
     model, claim = build_bounded_model(protocol, f"2 nodes, term <= {limit}"), get_property(protocol, "all_rest")
     assert prove_recovers(model, claim, assumes_bounds=True) is is_expected
-    assert check_recovers(model, claim, Limits(), native=False).holds is is_expected
+    # A search cannot refute the property, because the terms can always rise beyond its bounds.
+    assert check_recovers(model, claim, Limits(), native=False).holds is (True if is_expected else None)
     assert not prove_recovers(model, claim)
 
 
