@@ -189,7 +189,7 @@ def test_long_search_switches_to_the_next_tier(monkeypatch):
     levels = [plan_tiers(emitted.program)[0], Tier(plan_tiers(broken)[2].target, 0.001)]
     slowed = levels[0].target.text.replace(head, f"int usleep(unsigned);\n{head} usleep(1000);")
     levels[0] = replace(levels[0], target=replace(levels[0].target, text=slowed))
-    monkeypatch.setattr("oneleader.modelcheck.native.engine.plan_tiers", lambda *_: levels)
+    monkeypatch.setattr(tiers, "plan_tiers", lambda *_: levels)
     with pytest.raises(NumberOverflowError):
         search(compile_tiered(emitted), threads=1)
 
