@@ -18,11 +18,17 @@ from tests.paths import ROOT
 
 DISARMED = "timeout: without `now.armed -= {timer}`"
 """No handler asks what is armed, and in these modules every one that takes a timeout resets the timer or stops it."""
+OWN_VOTE = "without `now.send('node', sole_node(now), Vote(term=now.term))`"
+"""Only a cluster of one sends this, and the listed steps are from larger clusters. `test_sole_member.py` covers it."""
 SAME: Mapping[str, set[str]] = {
-    "raft": {f"node.py: {DISARMED}"},
+    "raft": {f"node.py: {DISARMED}", f"node.py: on_timeout_election_1: {OWN_VOTE}"},
     "ring": {"node.py: on_election: `largest >= now.me` for `largest > now.me`"},
     "prevote": {
         f"node.py: {DISARMED}",
+        f"node.py: on_prevote: {OWN_VOTE}",
+        # These two change the pre-vote that a sole node sends to itself.
+        "node.py: on_timeout_election: `now.term - 1` for `now.term + 1`",
+        "node.py: on_timeout_election: without `now.send('node', sole_node(now), Prevote(next_term=now.term + 1))`",
         # Of the same term, the handler before has taken it.
         "node.py: on_heartbeat_2: `t > now.term` for `t >= now.term`",
     },

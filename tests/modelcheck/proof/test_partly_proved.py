@@ -25,7 +25,7 @@ input vote_for(n: node) if not voted:
 
 on vote() from who:
     votes := votes + {who}
-    if 2 * size(votes) > size(node):
+    if 3 * size(votes) > 2 * size(node):
         leads := true
 
 safety one_leads: forall a, b in node: a.leads and b.leads implies a == b
