@@ -23,6 +23,8 @@ DEFAULTS = {
     "spec.clocks._Rewriting.rewrite.changed": "walks a tree, and looks for a few kinds of nodes",
     "spec.lint_confirmation": "a warning is for what is plain: of all else it says nothing",
     "spec.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
+    "spec.process_inference": "walks a tree, and looks for the nodes that bind or use a name",
+    "modelcheck.proof.layers.roles._match_role_test": "recognizes a few shapes of comparison",
     "spec.flatten": "whatever else is written has one value, and stays as it is",
     "spec.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",
     "spec.order.decode_pair": "recognizes one shape of token",

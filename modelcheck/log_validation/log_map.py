@@ -6,7 +6,7 @@ import re
 import tomllib
 from collections.abc import Collection, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple, NoReturn, assert_never
 
 from oneleader.modelcheck.log_validation.errors import LogInputError
 from oneleader.spec import types
@@ -180,6 +180,8 @@ def parse_literal(text: str, of: types.Type) -> types.Value:
             raise ValueError("expected `self` or a group such as `$peer`")
         case types.SetType() | types.MapType():
             raise ValueError("a rule cannot describe a set or a map")
+        case _:
+            assert_never(of)
 
 
 @immutable

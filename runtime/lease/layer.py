@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from random import Random
-from typing import Final
+from typing import Final, assert_never
 
 import msgspec
 from msgspec.structs import replace
@@ -173,6 +173,8 @@ class LeaseLayer:
                 has_ended = machine.may_release(session, self._session, self._running_blocks)
                 if is_own and has_ended and session not in self._stored.abandoned:
                     self._send(sender, Release(session))
+            case _:
+                assert_never(note)
 
     def _send(self, to: int, note: Note) -> None:
         if self._is_closed:
