@@ -130,5 +130,7 @@ def test_early_removal_notice_blocks_election() -> None:
     text, row = list_builtin_specs()["members"].read_text(encoding="utf-8"), "4 nodes, term <= 1, version <= 1"
     assert recovered(model(text, row), "somebody_leads").holds
     told_at_once = changed(text, ("for n in m - {self}:", "for n in node - {self}:"))
+    # Term reports play no part in this bug, and with them the search for its dead end does not fit in memory.
+    told_at_once = changed(told_at_once, ("input tell_term(n: node):\n    send newer(term) to n\n", ""))
     found = recovered(model(told_at_once, row), "somebody_leads")
     assert not found.holds and "remove" in str(found.trace.steps)
