@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models, describe_sizes
 from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.overrides import check_from
 from oneleader.spec.typecheck import load
 from tests.spec.broken_support import BROKEN, promised
 
@@ -15,6 +18,16 @@ SMALLER = {
     "lease": (1, 1, 1),
 }
 """Sizes for Rumur, where it would take many minutes over those of the check."""
+SMALLER_ROWS = {"etcd_raft": "2 nodes, term <= 2", "redis_sentinel": "2 sentinels, epoch <= 1"}
+"""Rows for the specs that have too many unreduced states even with two nodes."""
+
+
+def build_quick_model(protocol):
+    """Return the first model of a built-in spec's quick check, or a smaller one that Rumur and TLC can finish."""
+    quick = next(declared for declared in protocol.checks if declared.name == "quick")
+    row = SMALLER_ROWS.get(protocol.name)
+    model = build_models(protocol, quick if row is None else check_from(row, protocol, "row"), Options())[0]
+    return replace(model, sizes=SMALLER.get(protocol.name, model.sizes))
 
 
 def model_of_broken(name: str) -> Model:

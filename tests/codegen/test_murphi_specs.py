@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,11 +10,9 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.native.engine import NativeSearch, build_explorer
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.protocol import PropertyKind
 from oneleader.spec.typecheck import load
-from tests.codegen.murphi_specs_support import SMALLER, model_of_broken
+from tests.codegen.murphi_specs_support import SMALLER, SMALLER_ROWS, build_quick_model, model_of_broken
 from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names
 from tests.support.rumur import run_rumur
@@ -39,9 +36,7 @@ WITHOUT = (SHIPPED / "members.elect", SHIPPED / "production_members.elect")
 )
 def test_rumur_confirms_builtin_specs(path: Path) -> None:
     protocol, _ = load(path)
-    quick = next(check for check in protocol.checks if check.name == "quick")
-    model = build_models(protocol, quick, Options())[0]
-    model = replace(model, sizes=SMALLER.get(path.stem, model.sizes))
+    model = build_quick_model(protocol)
     result = run_rumur(export_murphi(model, symmetry=True), symmetry=True)
     native = build_explorer(model, Reductions(symmetry=any(not kind.ordered for kind in protocol.kinds)))
     with NativeSearch(native, Limits()) as search:
@@ -53,4 +48,4 @@ def test_rumur_confirms_builtin_specs(path: Path) -> None:
     assert not outcome.violations
     assert not result.violated or result.uncovered, result.message
     assert result.states == outcome.states
-    assert not result.uncovered or path.stem in SMALLER
+    assert not result.uncovered or path.stem in SMALLER | SMALLER_ROWS

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -17,7 +16,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.overrides import check_from, parse_network
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
-from tests.codegen.murphi_specs_support import SMALLER, model_of_broken
+from tests.codegen.murphi_specs_support import build_quick_model, model_of_broken
 from tests.exported import SHIPPED, UNTIMED
 from tests.spec.broken_support import promised, untimed_names
 from tests.support.tlc import run_tlc
@@ -50,10 +49,7 @@ def compare_with_tlc(model: Model) -> Outcome:
 
 @pytest.mark.parametrize("path", [path for path in UNTIMED if path != PRODUCTION_MEMBERS], ids=lambda path: path.stem)
 def test_tlc_confirms_builtin_specs(path: Path) -> None:
-    protocol, _ = load(path)
-    quick = next(declared for declared in protocol.checks if declared.name == "quick")
-    model = build_models(protocol, quick, Options())[0]
-    compare_with_tlc(replace(model, sizes=SMALLER.get(path.stem, model.sizes)))
+    compare_with_tlc(build_quick_model(load(path)[0]))
 
 
 @pytest.mark.parametrize(
