@@ -17,6 +17,7 @@ import networkx as nx
 from pysat.solvers import Solver
 
 from oneleader.modelcheck.log_validation.graph import Edge, Excuse, Graph, Vertex
+from oneleader.modelcheck.proof.solvers import solve_with_budget
 
 CONFLICTS_PER_POLL = 500
 MERGE_CYCLES = 0
@@ -65,8 +66,7 @@ class PathSolver:
         preferences = [-self._excuses[excuse] for excuse in excuses]
         while True:
             self.graph.cluster.context.check()
-            self._solver.conf_budget(CONFLICTS_PER_POLL)
-            is_satisfied = self._solver.solve_limited([*goals, *preferences])
+            is_satisfied = solve_with_budget(self._solver, [*goals, *preferences], CONFLICTS_PER_POLL)
             if is_satisfied:
                 if (run := self._interleave(self._solver.get_model())) is not None:
                     return run

@@ -50,20 +50,27 @@ def create_sat_solver(clauses: Sequence[tuple[int, ...]], name: str = GLUCOSE) -
 
 
 def is_satisfiable(solver: Any, assumptions: Sequence[int] = (), run: RunContext = DEFAULT_RUN) -> bool:
-    """Return whether the SAT solver finds a model under `assumptions`. Raises like `run.check`.
+    """Return whether the SAT solver finds a model under `assumptions`. Raises like `run.check`."""
+    while True:
+        run.check()
+        # One long call would overrun every time limit.
+        if (result := solve_with_budget(solver, assumptions, CONFLICTS_PER_CALL)) is not None:
+            return result
+
+
+def solve_with_budget(solver: Any, assumptions: Sequence[int], conflicts: int) -> bool | None:
+    """Return whether the SAT solver finds a model, or None if it needs more than `conflicts` conflicts.
 
     PySAT reports Ctrl-C with an exception class that cannot be imported. It is converted to KeyboardInterrupt.
     """
+    solver.conf_budget(conflicts)
     try:
-        while True:
-            run.check()
-            solver.conf_budget(CONFLICTS_PER_CALL)  # One long call would overrun every time limit.
-            if (result := solver.solve_limited(assumptions=list(assumptions))) is not None:
-                return bool(result)
+        result: bool | None = solver.solve_limited(assumptions=list(assumptions))
     except Exception as problem:
         if type(problem).__module__ == "pysolvers" and "interrupt" in str(problem):
             raise KeyboardInterrupt from None
         raise
+    return result
 
 
 def z3_version() -> str:

@@ -237,3 +237,14 @@ def test_log_in_place_of_the_map_is_explained(tmp_path):
     (tmp_path / "a.log").write_text(A)
     result = run_cli("validate-trace", "raft", "--logs", "a.log", "a.log", cwd=tmp_path)
     assert (result.returncode, "--logs" in result.stderr) == (2, True)
+
+
+def test_ctrl_c_inside_the_sat_solver_is_an_interruption(tmp_path, monkeypatch):
+    def interrupt(*_, **__):
+        raise type("error", (Exception,), {"__module__": "pysolvers"})("Caught keyboard interrupt")
+
+    monkeypatch.setattr("pysat.solvers.Solver.solve_limited", interrupt)
+    for name, text in {"map.toml": MAP, "a.log": A, "b.log": B, "c.log": C}.items():
+        (tmp_path / name).write_text(text)
+    result = run_cli("validate-trace", "raft", "--logs", "map.toml", "a.log", "b.log", "c.log", cwd=tmp_path)
+    assert result.returncode == 130
