@@ -81,7 +81,7 @@ def _open_window(cluster: Cluster, floor: int, top: int) -> Window:
 
 
 def _iter_entries(cluster: Cluster, node: int, shapes: Sequence[int], floor: int) -> Iterator[Vertex]:
-    """Yield vertices below `floor`, one of which every run of a node visits or cannot be told from."""
+    """Yield vertices below `floor`, such that every run of a node visits one of them or an equivalent vertex."""
     timeline = cluster.timelines[node]
     end = timeline.find_end(floor - 1)
     gap = max(position for position in timeline.gaps if position <= end)

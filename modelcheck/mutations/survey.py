@@ -181,9 +181,7 @@ class SurveyRun:
                 choice = replace(choice, reductions=choice.reductions - {DEAD_MESSAGES})
         limits = replace(self.options.limits, memory_bytes=memory)
         judge = replace(judge, options=replace(self.options, limits=limits, choice=choice, checkpoint_directory=None))
-        cache_key = self.options.run.cache.digest(
-            ("a planted mistake", replace(judge, seconds_per_mutant=0.0), question)
-        )
+        cache_key = self.options.run.cache.digest(("mutant", replace(judge, seconds_per_mutant=0.0), question))
         if self.cluster_cores:
             return self._test_mutants(
                 lambda item: submit_to_cluster(_judge_remotely, judge, item, question, self._time_left()),

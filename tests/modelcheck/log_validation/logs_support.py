@@ -95,7 +95,7 @@ SENTINEL_FAULTS = ("two votes", "forgotten vote", "forgotten epoch", "two leader
 
 
 def falsify_etcd(logs: Logs, fault: str) -> Iterator[tuple[int, Logs]]:
-    """Yield a copy of the logs for each place where the fault can be planted, with the term of the fault."""
+    """Yield a copy of the logs for each place where the fault can be injected, with the term of the fault."""
     names = [find_lines([log], r"(\w+) became follower")[0][2][1] for log in logs]
     candidacies = find_lines(logs, r"became candidate at term (\d+)")
     winners = {match[1]: node for node, _, match in find_lines(logs, r"became leader at term (\d+)")}
@@ -141,7 +141,7 @@ def falsify_etcd(logs: Logs, fault: str) -> Iterator[tuple[int, Logs]]:
 
 
 def falsify_sentinel(logs: Logs, fault: str) -> Iterator[tuple[int, Logs]]:
-    """Yield a copy of the logs for each place where the fault can be planted, with the epoch of the fault."""
+    """Yield a copy of the logs for each place where the fault can be injected, with the epoch of the fault."""
     names = [find_lines([log], r"Sentinel ID is (\w+)")[0][2][1] for log in logs]
     votes = [(node, index, m[1], int(m[2])) for node, index, m in find_lines(logs, r"\+vote-for-leader (\w+) (\d+)")]
     last = min(max(epoch for voter, *_, epoch in votes if voter == node) for node in range(len(logs)))

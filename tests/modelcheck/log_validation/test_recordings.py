@@ -1,4 +1,4 @@
-"""Real logs are explained, also with gaps, and planted faults are rejected in the right term."""
+"""Real logs are explained, also with gaps, and injected faults are rejected in the right term."""
 
 import gzip
 import json
@@ -59,7 +59,7 @@ def test_recording_with_gaps_is_explained(name, seed, tmp_path):
     ("name", "fault"),
     [*(("etcd-json-5", fault) for fault in ETCD_FAULTS), *(("sentinel-3", fault) for fault in SENTINEL_FAULTS)],
 )
-def test_planted_fault_is_rejected_in_its_term(name, fault, tmp_path):
+def test_injected_fault_is_rejected_in_its_term(name, fault, tmp_path):
     falsify = falsify_etcd if get_system(name) == "etcd" else falsify_sentinel
     term, logs = random.Random(1).choice(list(falsify(read_recording(name), fault)))
     assert_rejected(get_system(name), write_logs(tmp_path, logs), term)
@@ -167,8 +167,8 @@ def check_fresh_logs(system, paths, folder):
     folder.mkdir()
     result = validate(system, write_with_gaps(folder, logs, random.Random(1)))
     assert result, result.to_text()
-    planted = falsify_etcd(logs, "deleted votes") if system == "etcd" else falsify_sentinel(logs, "forgotten epoch")
-    term, falsified = next(planted)
+    variants = falsify_etcd(logs, "deleted votes") if system == "etcd" else falsify_sentinel(logs, "forgotten epoch")
+    term, falsified = next(variants)
     assert_rejected(system, write_logs(folder, falsified), term)
 
 
