@@ -1,6 +1,6 @@
 """Time whole commands in this checkout and in another one, and report the ratios.
 
-    python -m bench.commands OTHER_CHECKOUT [--only NAME ...] [--runs 3] [--limit 300] [--document]
+    python -m bench.commands OTHER_CHECKOUT [--only NAME|GROUP ...] [--runs 3] [--limit 300] [--document]
 
 Each checkout must be installed in its own `.venv`. The two take turns, and every run has a new cache directory.
 """
@@ -23,9 +23,12 @@ from bench.tables import RESULTS, markdown_table, replace_block
 COMMAND = "python -m bench.commands"
 TITLES = ("command", "other: CPU s", "this: CPU s", "CPU ratio", "other: wall s", "this: wall s", "wall ratio")
 
-SPEC = "spec/protocols/raft.elect"
+RAFT, PRODUCTION = "spec/protocols/raft.elect", "spec/protocols/production.elect"
 EDIT = ("    role := candidate\n    voted_for := self\n", "    voted_for := self\n    role := candidate\n")
 """Swaps two assignments. That changes every compiled model, but no verdict or state count."""
+
+UNKNOWN = 3
+"""The exit status of a command that has no answer."""
 
 UNRELATED_CHECK = "check raft --within '2 nodes, term <= 2' --property a_leader_emerges"
 """Caches what does not depend on the spec, as on any machine where Oneleader has been used."""
@@ -36,15 +39,17 @@ class Case:
     """A command to time.
 
     Attributes:
-        arguments: The arguments of `oneleader`. `{spec}` is a copy of `SPEC`. None means `make verify` in a new clone.
+        arguments: The arguments of `oneleader`. `{spec}` is a copy of `spec`. None means `make verify` in a new clone.
         warm_up: The arguments of a command that runs first with the same cache, and is not timed.
-        edits_spec: Whether `{spec}` is edited between the two commands.
+        spec: A file in this checkout, so that both checkouts get the same input.
+        edits_spec: Whether `{spec}` is edited before the timed command.
         statuses: The exit statuses of a successful run.
     """
 
     title: str
     arguments: str | None
     warm_up: str | None = UNRELATED_CHECK
+    spec: str = RAFT
     edits_spec: bool = False
     statuses: tuple[int, ...] = (0,)
 
@@ -54,7 +59,31 @@ def _lease_case(duration: str, renew: str, retry: str) -> Case:
     return Case(f"`lease kubernetes`, {duration}/{renew}/{retry}", arguments, statuses=(0, 1, 3))
 
 
-CASES = {
+_PLAIN_SEARCH = (
+    "check {spec} --within '3 nodes, term <= 4' --threads 1 --without symmetry --without dead-variables "
+    "--without dead-messages --without always-armed"
+)
+
+FIRST_RUNS = {
+    "check-production": Case("`check`, an edited `production`", "check {spec}", None, PRODUCTION, edits_spec=True),
+    "check-log-index": Case(
+        "`check`, `production` with a log index", "check {spec}", None, "bench/edits/log_index.elect", statuses=(1,)
+    ),
+    "check-drain": Case("`check`, `production` with draining", "check {spec}", None, "bench/edits/drain.elect"),
+    "check-lease": Case("`check lease`", "check lease", None),
+    "check-members": Case(
+        "`check production_members`, 3 nodes, 2 terms",
+        "check production_members --within '3 nodes, term <= 2, version <= 1' --memory 6G",
+        None,
+    ),
+    "check-plain": Case("`check`, 5.9 million states", _PLAIN_SEARCH, None, "tests/oracles/raft_election.elect"),
+    "prove-production": Case("`prove`, an edited `production`", "prove {spec}", None, PRODUCTION, edits_spec=True),
+    "compare": Case("`compare`", "compare", None),
+    "tune": Case("`tune`", "tune", None),
+}
+"""Commands with empty caches."""
+
+CASES = FIRST_RUNS | {
     "check-edited": Case("`check` of an edited `raft`", "check {spec}", "check {spec}", edits_spec=True),
     "check-unchanged": Case("`check` of an unchanged `raft`", "check {spec}", "check {spec}"),
     "check-first": Case("`check raft`, empty cache", "check {spec}", None),
@@ -68,6 +97,7 @@ CASES = {
     "upgrade": Case("`upgrade raft production`", "upgrade raft production"),
     "verify": Case("`make verify` in a new clone", None, None),
 }
+GROUPS = {"first-runs": tuple(FIRST_RUNS)}
 
 
 class CommandError(Exception):
@@ -75,11 +105,11 @@ class CommandError(Exception):
 
 
 def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProcess | None:
-    """Run a case once, and return None if it exceeds the limit. Raises CommandError."""
+    """Run a case once, and return None if it exceeds the limit or its answer is unknown. Raises CommandError."""
     with tempfile.TemporaryDirectory(prefix="oneleader-bench-") as name:
         directory = Path(name)
-        spec = directory / Path(SPEC).name
-        text = (ROOT / SPEC).read_text(encoding="utf-8")
+        spec = directory / Path(case.spec).name
+        text = (ROOT / case.spec).read_text(encoding="utf-8")
         spec.write_text(text, encoding="utf-8")
 
         def run(*command: str) -> FinishedProcess:
@@ -93,13 +123,13 @@ def time_case(case: Case, checkout: Path, limit_seconds: float) -> FinishedProce
             oneleader(case.warm_up)
         if case.edits_spec:
             if EDIT[0] not in text:
-                raise CommandError(f"{SPEC} no longer contains the lines that this benchmark edits")
+                raise CommandError(f"{case.spec} no longer contains the lines that this benchmark edits")
             spec.write_text(text.replace(*EDIT), encoding="utf-8")
         if case.arguments is not None:
             finished = oneleader(case.arguments)
         elif (finished := run("git", "clone", "--quiet", str(checkout), "clone")).exit_status == 0:
             finished = run("make", "-C", "clone", "verify")
-    if finished.wall_seconds >= limit_seconds:
+    if finished.wall_seconds >= limit_seconds or (finished.exit_status == UNKNOWN and UNKNOWN not in case.statuses):
         return None
     if finished.exit_status not in case.statuses:
         raise CommandError(f"{case.title} in {checkout}: status {finished.exit_status}\n{finished.output[-2000:]}")
@@ -111,7 +141,7 @@ def _executable(checkout: Path) -> Path:
 
 
 def table_row(case: Case, other: Sequence[FinishedProcess | None], this: Sequence[FinishedProcess | None]) -> list[str]:
-    """Return the median times and their ratios. A checkout has no figures if one of its runs exceeded the limit."""
+    """Return the median times and their ratios. A checkout has no figures if one of its runs had no answer."""
     cells = [case.title]
     for clock in ("cpu_seconds", "wall_seconds"):
         before, after = (
@@ -125,7 +155,7 @@ def table_row(case: Case, other: Sequence[FinishedProcess | None], this: Sequenc
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog=COMMAND, description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("other", type=Path, metavar="OTHER_CHECKOUT", help="the checkout to compare with")
-    parser.add_argument("--only", nargs="+", choices=CASES, default=list(CASES), help="the commands; default: all")
+    parser.add_argument("--only", nargs="+", choices=[*CASES, *GROUPS], default=list(CASES), help="default: all")
     parser.add_argument("--runs", type=int, default=3, help="runs of each command; default: %(default)s")
     parser.add_argument("--limit", type=float, default=300.0, help="seconds for each run; default: %(default)s")
     parser.add_argument("--document", action="store_true", help="write the table to bench/results/commands.md")
@@ -137,15 +167,16 @@ def main(arguments: Sequence[str] | None = None) -> None:
         if not _executable(checkout).exists():
             parser.error(f"{_executable(checkout)} does not exist; run `make setup` in that checkout")
     rows = []
-    for case in (CASES[name] for name in options.only):
+    for case in (CASES[name] for chosen in options.only for name in GROUPS.get(chosen, (chosen,))):
         jobs = [(partial(time_case, case, checkout, options.limit), options.runs) for checkout in checkouts]
         try:
             rows.append(table_row(case, *run_interleaved(jobs)))
+            print(*rows[-1], sep=" | ", file=sys.stderr)
         except CommandError as problem:
             sys.exit(f"{COMMAND}: {problem}")
     text = (
         f"{describe_machine()}. Medians of {options.runs} runs. A ratio above 1 means that this checkout is faster; "
-        f"`-` means that a run exceeded {options.limit:g} s.\n\n{markdown_table(TITLES, rows)}"
+        f"`-` means that a run had no answer within {options.limit:g} s.\n\n{markdown_table(TITLES, rows)}"
     )
     if options.document:
         replace_block(RESULTS / "commands.md", COMMAND, text)
