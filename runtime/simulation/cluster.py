@@ -9,6 +9,7 @@ from random import Random
 from typing import Any
 
 from oneleader.runtime.config import FOUNDERS
+from oneleader.runtime.given import GivenValues, bind_given
 from oneleader.runtime.lease.layer import LeaseWorld
 from oneleader.runtime.lease.terms import DEFAULT_CLEANUP_SECONDS, DEFAULT_CLOCK_DRIFT, LeaseTerms
 from oneleader.runtime.peer_registry import Promises
@@ -271,6 +272,7 @@ def cluster_of(
     founders: int | None = None,
     others: Mapping[str, Process[Any, Any]] | None = None,
     lease: LeaseSettings | None = None,
+    given: GivenValues | None = None,
 ) -> Cluster:
     """Build a simulated cluster.
 
@@ -288,6 +290,7 @@ def cluster_of(
         founders: With dynamic membership, how many of the first processes are initial members. By default, all are.
         others: The process types to run after a change of spec.
         lease: The settings of the lease layer. By default, leaders act without it.
+        given: The values of the spec's `given` constants, if it has any.
     """
     random = Random(seed)
     loop = VirtualLoop()
@@ -308,7 +311,8 @@ def cluster_of(
             name = Name(kind, number)
             own = Random(random.getrandbits(64))
             disk = Disk(loop.time, lambda own=own: latency(own), lies=lies)  # type: ignore[misc]
-            members[name] = Member(name, with_timers(process), disk, ProcessLoop(loop, rates(own)), other=other)
+            configured = with_timers(process if given is None else bind_given(process, given, name))
+            members[name] = Member(name, configured, disk, ProcessLoop(loop, rates(own)), other=other)
     cluster = Cluster(seed, loop, network, members, everyone, seen=seen, lease=lease)
     if started:
         cluster.start_all()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_right
+from functools import cached_property, lru_cache
+from itertools import accumulate, pairwise
 from random import Random
 
 from oneleader.spec.immutable import immutable
@@ -23,14 +25,24 @@ class Tilt:
     edges: tuple[float, ...]
     chances: tuple[float, ...]
 
+    @cached_property
+    def _cumulative_chances(self) -> tuple[float, ...]:
+        return tuple(accumulate(self.chances))
+
+    @cached_property
+    def _ratios(self) -> tuple[float, ...]:
+        return tuple(
+            chance / (end - start) for chance, (start, end) in zip(self.chances, pairwise(self.edges), strict=True)
+        )
+
     def draw(self, random: Random) -> float:
-        index = random.choices(range(len(self.chances)), self.chances)[0]
+        ends = self._cumulative_chances
+        index = bisect_right(ends, random.random() * ends[-1], 0, len(ends) - 1)
         return random.uniform(self.edges[index], self.edges[index + 1])
 
     def ratio(self, number: float) -> float:
         """Return the likelihood ratio of `number` relative to the uniform distribution."""
-        index = min(max(bisect_right(self.edges, number) - 1, 0), len(self.chances) - 1)
-        return self.chances[index] / (self.edges[index + 1] - self.edges[index])
+        return self._ratios[bisect_right(self.edges, number, 1, len(self.chances)) - 1]
 
 
 def build_proposal(distribution: Distribution, never: float, least: float, most: float, bad: float) -> Tilt | None:
@@ -60,6 +72,7 @@ def _list_rarity_levels(rarest: float, likeliest: float) -> list[float]:
     return [likeliest * (lowest / likeliest) ** (step / max(steps, 1)) for step in range(steps + 1)]
 
 
+@lru_cache(maxsize=4096)
 def tail_probability(distribution: Distribution, seconds: float) -> float:
     """Return the probability that a sample exceeds `seconds`."""
     if distribution.quantile(1.0) <= seconds:

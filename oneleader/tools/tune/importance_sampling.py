@@ -20,11 +20,10 @@ years, and with plain sampling where that is feasible.
 from __future__ import annotations
 
 import math
-from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Mapping, Sequence
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import accumulate
-from random import Random
 
 from oneleader.runtime.process import Name
 from oneleader.spec.immutable import immutable
@@ -83,7 +82,7 @@ def build_proposals(trial: Trial, leader: Name, timer: str | None) -> Proposals 
     """
     world = trial.world
     period = trial.period(leader)
-    timers = [candidate for member in trial.cluster.members.values() for candidate in member.process.timers.values()]
+    timers = [candidate for process in trial.cluster.processes.values() for candidate in process.timers.values()]
     named = [candidate for candidate in timers if candidate.name == timer] or timers
     shortest = min(candidate.shortest for candidate in named)
     longest = max(candidate.longest for candidate in named)
@@ -112,22 +111,12 @@ def build_proposals(trial: Trial, leader: Name, timer: str | None) -> Proposals 
 
 def _find_listeners(trial: Trial, leader: Name) -> frozenset[str]:
     """Return the process types that the leader sends to within 1.5 heartbeat periods, or all types if it is silent."""
-    network = trial.cluster.network
-    kinds = set[str]()
-
-    def listen(kind: str) -> Callable[[Random], float]:
-        def draw(random: Random) -> float:
-            kinds.add(kind)
-            return trial.world.delay_of(random.random())
-
-        return draw
-
-    others = [name for name in trial.cluster.members if name != leader]
+    others = [name for name in trial.cluster.processes if name != leader]
     for name in others:
-        network.links[leader, name] = replace(network.link, draw=listen(name.kind))
+        trial.cluster.watch_link(leader, name)
     trial.run(1.5 * trial.period(leader))
-    network.links.clear()
-    return frozenset(kinds) or frozenset(name.kind for name in others)
+    kinds = frozenset(name.kind for name in others if trial.cluster.unwatch_link(leader, name))
+    return kinds or frozenset(name.kind for name in others)
 
 
 def sample_windows(
@@ -156,7 +145,7 @@ def sample_windows(
     for number in range(count):
         leader = trial.wait_for_stable_leader()
         trial.run(trial.random.uniform(0.0, trial.period(leader)))
-        while not trial.knows(leader):
+        while not trial.cluster.is_confirmed(leader):
             leader = trial.wait_for_stable_leader()
         if luck is None:
             luck = build_proposals(trial, leader, timer)
@@ -176,10 +165,9 @@ class _Window:
 
     def __init__(self, trial: Trial, leader: Name, luck: Proposals) -> None:
         self.trial, self.leader, self.luck = trial, leader, luck
-        self.others = [name for name in trial.cluster.members if name != leader and name.kind in luck.listeners]
-        self.numbers: dict[Name, list[float]] = {name: [] for name in self.others}
+        self.others = [name for name in trial.cluster.processes if name != leader and name.kind in luck.listeners]
+        self.numbers: list[list[float]] = []
         """The uniform numbers drawn for the messages to each follower, in order."""
-        self.sent_at: dict[Name, list[float]] = {name: [] for name in self.others}
         self.paused: dict[Name, float] = {}
         """For each process, the likelihood ratio of its pauses under the component that forces one of them."""
         self.modes = self._list_modes()
@@ -209,41 +197,19 @@ class _Window:
         victims = set(random.sample(self.others, count)) if kind == "messages" else set()
         first = random.choice(luck.first)
         for name in self.others:
-            draw = self._make_sampler(name, dict(enumerate(luck.delays, first)) if name in victims else {})
-            cluster.network.links[self.leader, name] = replace(cluster.network.link, draw=draw)
+            tilts = luck.delays if name in victims else ()
+            forced = [math.nan if tilt is None else tilt.draw(random) for tilt in tilts]
+            cluster.watch_link(self.leader, name, first, forced)
         if luck.pauses is not None:
             paused = {"leader": self.leader, "other": random.choice(self.others)}.get(kind)
-            for name in cluster.members:
+            for name in cluster.processes:
                 self._schedule_pauses(name, name == paused)
-        tokens = len(cluster.led)
-        began = cluster.loop.time()
-        replica = cluster.members[self.leader].replica
-        happened = cluster.run(
-            luck.seconds, lambda: len(cluster.led) > tokens or replica is None or replica.token is None
-        )
-        counts = happened and cluster.loop.time() - began >= luck.before
-        result = 1 / self._compute_ratio() if counts else 0.0
-        cluster.network.links.clear()
+        began = cluster.now
+        counts = cluster.run_until_deposed(luck.seconds, self.leader) and cluster.now - began >= luck.before
+        # This omits the messages that the leader sends while it steps down, which cannot have caused that.
+        self.numbers = [cluster.unwatch_link(self.leader, name) for name in self.others]
         trial.wake()
-        return result
-
-    def _make_sampler(self, name: Name, tilts: Mapping[int, Tilt | None]) -> Callable[[Random], float]:
-        """Return a delay sampler for the messages to `name`. `tilts` maps message indices to their proposals."""
-        numbers, sent_at, world, loop = (
-            self.numbers[name],
-            self.sent_at[name],
-            self.trial.world,
-            self.trial.cluster.loop,
-        )
-
-        def draw(random: Random) -> float:
-            tilt = tilts.get(len(numbers))
-            number = tilt.draw(random) if tilt is not None else random.random()
-            numbers.append(number)
-            sent_at.append(loop.time())
-            return world.delay_of(number)
-
-        return draw
+        return 1 / self._compute_ratio() if counts else 0.0
 
     def _schedule_pauses(self, name: Name, is_chosen: bool) -> None:
         """Schedule a process's pauses in the window as a Poisson process, with one extra pause if `is_chosen`."""
@@ -284,12 +250,9 @@ class _Window:
         """
         luck = self.luck
         count = len(self.others)
-        # Messages that the leader sends while it steps down cannot have caused that.
-        now = self.trial.cluster.loop.time()
-        numbers = [self.numbers[name][: bisect_left(self.sent_at[name], now)] for name in self.others]
         totals = [0.0] * (count + 1)
         for first in luck.first:
-            ratios = [_multiply_ratios(luck.delays, draws[first : first + len(luck.delays)]) for draws in numbers]
+            ratios = [_multiply_ratios(luck.delays, draws[first : first + len(luck.delays)]) for draws in self.numbers]
             for victims, value in enumerate(_elementary_symmetric(ratios)):
                 totals[victims] += value / math.comb(count, victims) / len(luck.first)
         return totals

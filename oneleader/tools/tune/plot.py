@@ -42,7 +42,7 @@ def draw(
 ) -> bytes:
     """Plot p99 failover time against spurious elections, with intervals and the Pareto front, as SVG or PNG."""
     with mpl.rc_context(SETTINGS):
-        figure = Figure(figsize=(9, 6), layout="constrained")
+        figure = Figure(figsize=(9, 6.5), layout="constrained")
         axes = figure.subplots()
         stable = [result for result in results if not result.is_unstable]
         _plot_points(axes, stable)
@@ -62,7 +62,7 @@ def draw(
         axes.set_xlabel("spurious elections per day (95 % confidence intervals)")
         axes.set_ylabel("p99 failover time (95 % confidence intervals)")
         axes.set_title("\n".join(textwrap.wrap(title, 120)), fontsize=9)
-        axes.legend(fontsize=8, loc="upper right", ncols=2)
+        figure.legend(fontsize=8, loc="outside lower center", ncols=4, frameon=False)
         return render_figure(figure, form)
 
 

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
 from oneleader.codegen.python.in_memory import load_modules
 from oneleader.modelcheck.base.executor import open_workers
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.signals import defer_interrupts
 from oneleader.spec.protocol import Protocol as Spec
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
+from oneleader.tools.tune.compiled_cluster import UnsupportedRunError, build_simulator, compile_processes
 from oneleader.tools.tune.trials import Processes, disable_logging
 
 ResultT_co = TypeVar("ResultT_co", covariant=True)
@@ -44,14 +46,26 @@ def start_workers(spec: Spec, files: Mapping[str, str], run: RunContext, on: str
         ClusterError: The compute cluster is unavailable.
     """
     cache_key = run.cache.digest(("a trial", spec.source.text, files))
-    with open_workers(partial(_open_worker, spec.source.name, spec.source.text, dict(files)), run, on) as work:
+    open_worker = partial(_open_worker, spec.source.name, spec.source.text, dict(files))
+    if on is None:
+        build_simulator(run)  # Otherwise each worker would compile it.
+    with open_workers(open_worker, run, on) as work:
         yield lambda tasks: run.cache.map(cache_key, tasks, work)
 
 
 @contextmanager
 def _open_worker(name: str, text: str, files: Mapping[str, str]) -> Iterator[Callable[[Task[Any]], Any]]:
     with load_processes(check(Source(name, text))[0], files) as processes:
-        yield lambda task: task(processes)
+        compiled = compile_processes(processes)
+
+        def run_task(task: Task[ResultT]) -> ResultT:
+            if compiled is not None:
+                # An interrupt would be lost if it arrived in a callback from C.
+                with suppress(UnsupportedRunError), defer_interrupts():
+                    return task(compiled)
+            return task(processes)
+
+        yield run_task
 
 
 def run_tasks(work: Workers, tasks: Sequence[Task[ResultT]]) -> Iterable[ResultT]:

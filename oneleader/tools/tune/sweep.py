@@ -71,7 +71,10 @@ def explore(
         for count, ((index, _), sample) in enumerate(zip(probes, results, strict=True), 1):
             measurements[index] = replace(measurements[index], sample=measurements[index].sample + sample)
             notify(Progress(number, concerned, count, len(probes)))
-        budgets = [_plan_next_round(result, measurements, allowed) for result in measurements]
+        front = {result.setting for result in find_pareto_front(measurements)}
+        budgets = [
+            _plan_next_round(result, measurements, allowed, on_front=result.setting in front) for result in measurements
+        ]
     return tuple(measurements)
 
 
@@ -89,7 +92,7 @@ def measure_setting(
 def _split_into_probes(
     ground: SweepParameters, setting: Setting, part: int, failovers: int, windows: int, stretches: int
 ) -> list[Probe]:
-    """Split a setting's trials into probes of a fraction of a second each, so that all cores stay busy."""
+    """Split a setting's trials into probes that are short, so that all cores stay busy."""
     probes = []
     for number in range(max(-(-failovers // TRIALS_PER_CLUSTER), -(-windows // WINDOWS_PER_PROBE), stretches)):
         failover_count = min(TRIALS_PER_CLUSTER, failovers - number * TRIALS_PER_CLUSTER)
@@ -108,9 +111,10 @@ class _RoundPlan(NamedTuple):
     crash_free_runs: int
 
 
-def _plan_next_round(result: Measurement, results: Sequence[Measurement], allowed: float) -> _RoundPlan:
+def _plan_next_round(
+    result: Measurement, results: Sequence[Measurement], allowed: float, *, on_front: bool
+) -> _RoundPlan:
     """Return how many more failovers, windows and crash-free runs a setting needs."""
-    on_front = result in find_pareto_front(results)
     if result.is_unstable or not (_is_candidate(result, results, allowed) or on_front):
         return _RoundPlan(0, 0, 0)
     failovers = windows = 0

@@ -1,6 +1,6 @@
 """Run single simulated trials of generated nodes: a failover after a leader crash, or a crash-free run.
 
-The nodes are the deployed code, running in `runtime.simulation`. This module knows only what the processes report:
+The nodes are the generated code, running in a `TrialCluster`. This module knows only what the processes report:
 which one leads, with which token, and whether its leadership is confirmed.
 """
 
@@ -11,13 +11,12 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 from oneleader.spec.immutable import immutable
+from oneleader.tools.tune.cluster import Processes, Timings
 from oneleader.tools.tune.trial import (
     LATENCY_QUANTILE,
     LIMIT_SECONDS,
     Election,
     NoStableLeaderError,
-    Processes,
-    Timings,
     Trial,
 )
 from oneleader.tools.tune.world import World
@@ -107,8 +106,8 @@ def measure_failovers(
 ) -> Iterator[Election]:
     """Yield `count` trials like that of `measure_failover`, run consecutively in one cluster.
 
-    Crashed processes restart, and the next trial begins once the leader is stable again. By then every timer has been
-    sampled again, so the trials are independent. This takes half the time, but requires processes that can restart.
+    Crashed processes restart, and the next trial begins once the cluster has settled and the leader is stable again,
+    so the trials are independent. This requires processes that can restart.
 
     Raises:
         NoStableLeaderError: No stable leader was elected before a crash.
@@ -122,7 +121,7 @@ def measure_failovers(
             trial.to_heartbeat(leader)
         else:
             trial.run(trial.random.uniform(0.0, trial.period(leader)))
-            while not trial.knows(leader):  # it was deposed without a crash
+            while not trial.cluster.is_confirmed(leader):  # it was deposed without a crash
                 leader = trial.wait_for_stable_leader()
                 trial.run(trial.random.uniform(0.0, trial.period(leader)))
         election = trial.crash(leader, down)
@@ -154,16 +153,16 @@ def measure_idle_run(
     trial = Trial(processes, sizes, world, timers, f"idle {seed}", limit)
     trial.wait_for_stable_leader()
     cluster = trial.cluster
-    messages = cluster.network.carried
-    tokens = len(cluster.led)
-    start_time = cluster.loop.time()
+    messages = cluster.messages
+    tokens = cluster.tokens
+    start_time = cluster.now
     samples = max(int(seconds * 2), 20)
     moments = sorted(trial.random.uniform(0.0, seconds) for _ in range(samples))
     led = 0
-    for moment in (*moments, seconds):
+    for moment in moments:
         trial.run_alone(start_time + moment)
-        led += bool(cluster.confirmed_leaders())
-    led -= bool(cluster.confirmed_leaders())  # the end of the run is not a random sample
-    result = Idle(seconds, cluster.network.carried - messages, len(cluster.led) - tokens, seconds * led / samples)
+        led += any(map(cluster.is_confirmed, cluster.processes))
+    trial.run_alone(start_time + seconds)
+    result = Idle(seconds, cluster.messages - messages, cluster.tokens - tokens, seconds * led / samples)
     trial.close()
     return result

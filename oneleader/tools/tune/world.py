@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 
+from oneleader.runtime.given import GivenValues
+from oneleader.runtime.process import Name
 from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -49,6 +51,11 @@ class World:
     """The one-way latency that is added between two processes, indexed by their numbers. It is empty for one site."""
     lease: LeaseSettings | None = None
     """The settings of the lease layer, for which a new leader has to wait. None measures the spec's election alone."""
+    given: GivenValues | None = None
+    """The values of the spec's `given` constants, if it has any."""
+
+    def get_distance(self, sender: Name, receiver: Name) -> float:
+        return self.distances[sender.number][receiver.number] if self.distances and sender != receiver else 0.0
 
     def delay_of(self, number: float) -> float:
         """Map a uniform number in [0, 1] to a delay. Smaller numbers give longer delays, and below `loss`, infinity."""

@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from oneleader.generated.raft.node import PROCESS
+from oneleader.runtime.lease.terms import LeaseTerms
+from oneleader.runtime.simulation.cluster import LeaseSettings
 from oneleader.tools.tune.distributions import Constant, Uniform
 from oneleader.tools.tune.trials import (
     NoStableLeaderError,
@@ -118,3 +120,14 @@ def test_disable_logging_silences_trials(caplog: pytest.LogCaptureFixture) -> No
     with disable_logging():
         measure_failover(RAFT, {"node": 3}, World(), TIMERS, 1)
     assert not caplog.records
+
+
+def test_restart_of_previous_leader_does_not_delay_next_failover() -> None:
+    """Without a split vote, a failover ends with the first timeout or with the promise to the dead leader."""
+    world = World(Constant(0.001), lease=LeaseSettings())
+    promise = LeaseTerms(0.15).promise
+    elections = [
+        election for election in measure_failovers(RAFT, {"node": 3}, world, TIMERS, 1, 20) if not election.split
+    ]
+    assert len(elections) > 15
+    assert all(election.seconds <= max(election.leads_after, promise) + 0.005 for election in elections)
