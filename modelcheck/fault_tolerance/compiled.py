@@ -24,8 +24,7 @@ from oneleader.modelcheck.liveness.packed_graph import SearchStoppedError
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
 from oneleader.modelcheck.native.engine import NumberOverflowError
 from oneleader.modelcheck.native.state_layout import UnsupportedModelError
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_model
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.protocol import FaultKind, Protocol, Row
 
@@ -66,6 +65,7 @@ class NativeEngine:
     states: int = 0
     seconds: float = 0.0
     memory_bytes: int = 0
+    given: Beginning = ()
     plain: ReferenceEngine = field(init=False)
     _stack: ExitStack = field(default_factory=ExitStack)
     _known: dict[tuple[int, ...], Elections | None] = field(default_factory=dict)
@@ -74,7 +74,9 @@ class NativeEngine:
     _sides: dict[tuple[tuple[int, ...], Side], Bits] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.plain = ReferenceEngine(self.protocol, self.row, self.further, self.states // NATIVE_SPEEDUP, self.seconds)
+        self.plain = ReferenceEngine(
+            self.protocol, self.row, self.further, self.states // NATIVE_SPEEDUP, self.seconds, given=self.given
+        )
 
     def __enter__(self) -> NativeEngine:
         return self
@@ -127,7 +129,7 @@ class NativeEngine:
         Raises SearchStoppedError.
         """
         if sizes not in self._known:
-            model = build_model(self.protocol, self.row, sizes, Options())
+            model = self.plain.build_model(sizes)
             limits = Limits(memory_bytes=self.memory_bytes, seconds=self.seconds)
             try:
                 self._known[sizes] = self._stack.enter_context(explore_elections(model, self.further, limits))
@@ -161,7 +163,7 @@ class NativeEngine:
         winning = set(range(len(scenario.sides)))
         states = space.states
         kept_at, stuck_at = np.zeros(states, np.bool_), np.zeros(states, np.bool_)
-        for sides in permute_sides(self.protocol, space.model.names, scenario.sides):
+        for sides in permute_sides(space.model.protocol, space.model.names, scenario.sides):
             bits = [self._compute_side_flags(space, sizes, side) for side in sides]
             electing = [(flags & ELECTS) > 0 for flags in bits]
             # A current leader counts only on a side that can elect from the initial state, which is state 0.

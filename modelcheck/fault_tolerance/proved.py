@@ -11,8 +11,6 @@ from collections.abc import Sequence
 from oneleader.modelcheck.fault_tolerance.reference import ReferenceEngine
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, Survives
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, RecoveryProof
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.modelcheck.semantics.reference import take_initial_step
 from oneleader.spec.immutable import immutable
@@ -39,7 +37,7 @@ class ProvedTolerance:
         goals = {proof.goal for proof in self.proofs if (proof.size,) == sizes}
         if not goals & {CAN_ELECT, CAN_ELECT_OR_HAS_LEADER}:
             return None
-        model = build_model(protocol, self.reference.row, sizes, Options())
+        model = self.reference.build_model(sizes)
         start = take_initial_step(model).state
         # A leader in office counts only on a side that can elect from the initial state. The weaker goal shows that,
         # provided that nobody leads at the start.

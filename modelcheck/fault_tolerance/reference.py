@@ -16,10 +16,10 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.analysis.number_bounds import compute_caps
 from oneleader.modelcheck.fault_tolerance.isolation import never_elects
+from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, Scenario, ScenarioResult, describe_group
-from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_model
 from oneleader.modelcheck.semantics.explore import list_valid_targets, pause_garbage_collector
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Link, Model, Name, Packet, State, Step, StepKind
 from oneleader.modelcheck.semantics.reference import (
     CandidateStep,
@@ -68,7 +68,8 @@ class ReferenceEngine:
     """The reference fault tolerance engine for one protocol and the bounds of one row.
 
     A search for an election starts within the bounds and may exceed them by `further`. `most` (steps) and `seconds`
-    are budgets shared by all scenarios of one size, and 0 means no limit.
+    are budgets shared by all scenarios of one size, and 0 means no limit. `given` has the values of the constants
+    for the largest size.
     """
 
     protocol: Protocol
@@ -77,6 +78,8 @@ class ReferenceEngine:
     most: int = 0
     seconds: float = 0.0
     clock: Callable[[], float] = time.monotonic
+    given: Beginning = ()
+    _models: dict[tuple[int, ...], Model] = field(default_factory=dict)
     _reachable: dict[tuple[int, ...], list[State]] = field(default_factory=dict)
     _spent: dict[tuple[int, ...], float] = field(default_factory=dict)
     _looked_at: Counter[tuple[int, ...]] = field(default_factory=Counter)
@@ -109,6 +112,12 @@ class ReferenceEngine:
         answer, winners, looked_at, reason = result
         return ScenarioResult(scenario, answer, winners, looked_at, elapsed, reason)
 
+    def build_model(self, sizes: tuple[int, ...]) -> Model:
+        """Return the model of one size."""
+        if sizes not in self._models:
+            self._models[sizes] = build_scenario_model(self.protocol, self.row, sizes, self.given)
+        return self._models[sizes]
+
     def _check_scenario(
         self, sizes: tuple[int, ...], scenario: Scenario, expired: Callable[[], bool]
     ) -> _ScenarioResult:
@@ -116,7 +125,7 @@ class ReferenceEngine:
 
         Raises BudgetExceededError.
         """
-        model = build_model(self.protocol, self.row, sizes, Options())
+        model = self.build_model(sizes)
         start = take_initial_step(model).state
         if self.protocol.leader is None:
             return _ScenarioResult(Answer.DOES_NOT, (), 0, "the spec has no `leader` declaration")
@@ -168,7 +177,7 @@ class ReferenceEngine:
 
     def never_elects(self, sizes: tuple[int, ...], scenario: Scenario) -> bool:
         """Return True if no side can ever elect from the initial state, regardless of bounds, or False if unproved."""
-        model = build_model(self.protocol, self.row, sizes, Options())
+        model = self.build_model(sizes)
         start = take_initial_step(model).state
         if start is None:
             return True
@@ -205,7 +214,7 @@ class ReferenceEngine:
     def _further(self, sizes: tuple[int, ...]) -> Model:
         """Build the model used to search for elections, which has higher bounds and no faults."""
         bounds = tuple(replace(bound, limit=bound.limit + self.further) for bound in self.row.bounds)
-        model = build_model(self.protocol, self.row, sizes, Options())
+        model = self.build_model(sizes)
         return replace(
             model, caps=compute_caps(self.protocol, sizes, bounds), faults=(), channel=model.channel + self.further
         )

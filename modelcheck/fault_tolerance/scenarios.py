@@ -43,7 +43,7 @@ from itertools import product
 
 from oneleader.modelcheck.semantics.model import Name
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import ProcessKind, Protocol
 
 
 @immutable
@@ -138,12 +138,17 @@ def iter_scenarios(protocol: Protocol, sizes: tuple[int, ...]) -> Iterator[Scena
             yield _build_scenario(classes, sides)
 
 
+def is_symmetric(kind: ProcessKind) -> bool:
+    """Return whether the processes of a type are interchangeable: they have no order and no `given` constants."""
+    return not kind.ordered and all(variable.given is None for variable in kind.variables)
+
+
 def _group_by_symmetry(protocol: Protocol, sizes: tuple[int, ...]) -> tuple[tuple[Name, ...], ...]:
     """Group the processes into classes of interchangeable ones."""
     groups: list[tuple[Name, ...]] = []
     for kind, size in zip(protocol.kinds, sizes, strict=True):
         names = tuple(Name(kind.name, number) for number in range(size))
-        groups += [(name,) for name in names] if kind.ordered else [names]
+        groups += [names] if is_symmetric(kind) else [(name,) for name in names]
     return tuple(groups)
 
 
@@ -192,7 +197,7 @@ def describe_group(protocol: Protocol, names: frozenset[Name]) -> str:
     parts: list[str] = []
     for kind in protocol.kinds:
         own = sorted(name for name in names if name.kind == kind.name)
-        if kind.ordered:
+        if not is_symmetric(kind):
             parts += [str(name) for name in own]
         elif own:
             parts.append(f"{len(own)} {kind.name}{'' if len(own) == 1 else 's'}")

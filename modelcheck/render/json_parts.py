@@ -86,3 +86,9 @@ def fault_part(fault: Fault) -> FaultPart:
 def sizes_of(model: Model) -> dict[str, int]:
     """Return the number of processes of each type, in the spec's order."""
     return {kind.name: size for kind, size in zip(model.protocol.kinds, model.sizes, strict=True)}
+
+
+GivenPart = Annotated[
+    dict[str, dict[str, bool | int | str]],
+    with_description("The value that each `given` constant had for each process; empty if the spec has no constants."),
+]

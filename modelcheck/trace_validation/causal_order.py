@@ -181,7 +181,7 @@ def start_replay(
             local = previous.local
             processes.append(Progress(history, local, previous.address, previous.index, local.get_initial_state()))
         return ClusterReplay(earlier.model, processes, earlier.names, earlier.by_address, outside=earlier.outside)
-    model = build_cluster_model(protocol, traces.sizes, traces.founders)
+    model = build_cluster_model(protocol, traces.sizes, traces.founders, traces.given)
     names = map_addresses(model)
     states = {kind.name: StateTable() for kind in protocol.kinds}
     processes = []

@@ -10,6 +10,7 @@ from itertools import product
 from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.handlers import EventEffect, on_packet, on_request, on_start, on_timeout
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Name, State, Step, StepKind
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
@@ -174,6 +175,7 @@ def create_monitor(
     earlier: Monitor | None = None,
     founders: frozenset[int] | None = None,
     changes: Mapping[str, str] | None = None,
+    given: Beginning = (),
 ) -> Monitor:
     """Create a monitor that must be given every step of a cluster, from the first start.
 
@@ -182,7 +184,8 @@ def create_monitor(
     names = [
         Name(kind.name, number) for kind, size in zip(protocol.kinds, sizes, strict=True) for number in range(size)
     ]
-    traces = Traces("simulated", sizes, tuple(History(name, str(name), []) for name in names), founders, changes or {})
+    histories = tuple(History(name, str(name), []) for name in names)
+    traces = Traces("simulated", sizes, histories, founders, changes or {}, given)
     if earlier is not None and len(earlier.passed) + _count_cached_steps(earlier) < MAX_CACHED_STEPS:
         return Monitor(start_replay(protocol, traces, earlier.replay), earlier.properties, earlier.passed)
     replay = start_replay(protocol, traces)

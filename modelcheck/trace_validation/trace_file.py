@@ -14,6 +14,7 @@ from typing import Any, assert_never
 
 import msgspec
 
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model, Name, Packet, ProcessState
 from oneleader.spec.founders import assign_founders
 from oneleader.spec.identity import identity, spec_names
@@ -150,12 +151,16 @@ class Traces:
     founders: frozenset[int] | None = None
     changes: Mapping[str, str] = field(default_factory=dict)
     """For each process type, the action that replaces a run's start step when the process has switched specs."""
+    given: Beginning = ()
+    """The values of the constants, which only a simulation knows."""
 
 
-def build_cluster_model(protocol: Protocol, sizes: tuple[int, ...], founders: frozenset[int] | None) -> Model:
+def build_cluster_model(
+    protocol: Protocol, sizes: tuple[int, ...], founders: frozenset[int] | None, given: Beginning = ()
+) -> Model:
     """Build the unbounded model of the recorded cluster."""
     begun = assign_founders(protocol, sizes, founders)
-    return Model(begun, sizes, Caps({}, {}, 0), protocol.network, protocol.faults, UNLIMITED_CAPACITY)
+    return Model(begun, sizes, Caps({}, {}, 0), protocol.network, protocol.faults, UNLIMITED_CAPACITY, given=given)
 
 
 Specs = Sequence[tuple[Protocol, Collection[str]]]

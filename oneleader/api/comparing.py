@@ -20,6 +20,7 @@ from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.runtime.durations import DurationError, parse_duration, parse_duration_range
 from oneleader.spec.overrides import check_from
 from oneleader.spec.protocol import Protocol, Row
@@ -32,6 +33,7 @@ from oneleader.tools.compare.sizes import sizes_of
 from oneleader.tools.compare.summary import format_conclusion, format_placement, format_tolerance
 from oneleader.tools.compare.trials import Plan
 from oneleader.tools.compare.zones import Layout
+from oneleader.tools.given import GivenValuesError, choose_given_values, convert_for_nodes
 from oneleader.tools.tune.distributions import DistributionError, parse_distribution
 from oneleader.tools.tune.distributions import read_round_trips as measured_times
 from oneleader.tools.tune.world import World, choose_default_lease
@@ -99,6 +101,7 @@ def compare(
     store: str = "0 ms .. 2 ms",
     loss: float = 0.0,
     timers: Mapping[str, str] | None = None,
+    given: Mapping[str, str] | None = None,
     availability: float = 0.99,
     trials: int = 1000,
     samples: int = 20000,
@@ -127,6 +130,8 @@ def compare(
         store: The distribution of the time that a disk write takes.
         loss: The probability that a message is lost.
         timers: Timer durations to use instead of the spec's, such as `{"election": "150 ms .. 300 ms"}`.
+        given: The values of constants for the largest size, such as `{"priority": "3,1,1,1,1"}`. Smaller sizes take the
+            first ones. By default, the nodes have consecutive values. Safety is checked for all values.
         availability: The probability that one node is up.
         trials: The number of simulated leader crashes.
         samples: The number of simulated writes.
@@ -166,8 +171,13 @@ def compare(
     row = _row(protocol, nodes[0], bounds)
     world = _build_world(protocol, delay, round_trips, store, loss)
     durations = parse_timers(protocol, timers or {})
-    given = Assumptions(_within(protocol, row), availability, world, durations, Plan(trials, seed), samples)
-    request = Request(protocol, nodes, row, given, layouts, seconds, memory_bytes, prove, cluster, checkpoints)
+    limits = {bound.variable: bound.limit for bound in row.bounds}
+    values = parse_given(protocol, sizes_of(protocol, max(nodes)), given or {}, limits)
+    world = replace(world, given=convert_for_nodes(values))
+    assumptions = Assumptions(
+        _within(protocol, row), availability, world, durations, Plan(trials, seed), samples, values
+    )
+    request = Request(protocol, nodes, row, assumptions, layouts, seconds, memory_bytes, prove, cluster, checkpoints)
     run = replace(context, jobs=jobs or context.jobs, report=progress)
     files = build_package(protocol, PACKAGE, "oneleader.runtime").files
 
@@ -219,6 +229,16 @@ def parse_timers(protocol: Protocol, timers: Mapping[str, str]) -> dict[str, tup
         if not durations[name][0] > 0:
             raise InputError(f"{name}: the duration {text!r} must be greater than zero", "timers")
     return durations
+
+
+def parse_given(
+    protocol: Protocol, sizes: tuple[int, ...], lists: Mapping[str, str], limits: Mapping[str, int] | None = None
+) -> Beginning:
+    """Return the result of `choose_given_values`, or raise `InputError`."""
+    try:
+        return choose_given_values(protocol, sizes, lists, limits)
+    except GivenValuesError as problem:
+        raise InputError(str(problem), "given" if lists else None) from None
 
 
 def _status(comparison: Comparison) -> int:

@@ -26,7 +26,7 @@ from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.memory import parse_memory
 from oneleader.cli.options.nodes import CompareOptions
 from oneleader.cli.resume import open_run
-from oneleader.cli.simulation_options import split_timers
+from oneleader.cli.simulation_options import split_given, split_timers
 from oneleader.cli.terminal import unwrap_stream
 from oneleader.tools.compare.as_csv import comparison_to_csv
 
@@ -53,6 +53,7 @@ def run(request: CompareOptions) -> None:
                 store=request.store,
                 loss=request.loss,
                 timers=split_timers(request.timers),
+                given=split_given(request.given),
                 availability=request.availability,
                 trials=request.trials,
                 samples=request.samples,

@@ -28,7 +28,7 @@ from oneleader.tools.report.certificates import build_certificate
 from oneleader.tools.report.collect import Certify, collect_inputs
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.markdown import render_markdown
-from oneleader.tools.report.model import ClaimStatus, Report, StepDuration
+from oneleader.tools.report.model import FORMAT, ClaimStatus, Report, StepDuration
 from oneleader.tools.report.optional_sections import Extras
 from oneleader.tools.report.pdf import PdfError, find_browser, render_pdf
 from oneleader.tools.report.wording import load_wording
@@ -77,6 +77,7 @@ def build_report(
     context: RunContext,
     version: str = __version__,
     generate: Callable[[Protocol], GeneratedPackage | str] = try_generate_node,
+    report_format: int = FORMAT,
 ) -> tuple[Report, bytes, tuple[StepDuration, ...]]:
     """Return a report, its certificate if any, and its timings. Exit on failure."""
     if not protocol.checks:
@@ -85,7 +86,7 @@ def build_report(
         try:
             context.report("validating the generated code")
             emitted = generate(protocol)
-            impossible = find_unavailable_sections(protocol, emitted)
+            impossible = find_unavailable_sections(protocol, emitted, report_format)
             parts = requested_parts - set(impossible)
 
             def extras() -> Extras:

@@ -15,10 +15,13 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.requirements import find_objection
 from oneleader.tools.report.build import COMPARISON, MISTAKES, NODE, SIMULATION
+from oneleader.tools.report.model import FORMAT
 from oneleader.tools.report.mutations import run_mutation_testing
 from oneleader.tools.report.optional_sections import Extras, Node
 
 ProgressCallback = Callable[[str], None]
+FIRST_FORMAT_WITH_CONSTANTS = 3
+"""Reports in earlier formats have no simulation or comparison for a spec with `given` constants."""
 
 
 def try_generate_node(protocol: Protocol) -> GeneratedPackage | str:
@@ -44,13 +47,16 @@ def try_generate_node_for_format_1(protocol: Protocol) -> GeneratedPackage | str
     return try_generate_node(protocol)
 
 
-def find_unavailable_sections(protocol: Protocol, emitted: GeneratedPackage | str) -> dict[str, str]:
-    """Return the parts of a report that this spec cannot have, each with the reason."""
+def find_unavailable_sections(
+    protocol: Protocol, emitted: GeneratedPackage | str, report_format: int = FORMAT
+) -> dict[str, str]:
+    """Return the parts of a report in `report_format` that this spec cannot have, each with the reason."""
     reasons = {}
     if isinstance(emitted, str):
         reasons = dict.fromkeys((NODE, SIMULATION, COMPARISON), emitted)
-    elif find_given_constant(protocol) is not None:
-        reasons[SIMULATION] = "this spec has `given` constants, which `simulate` does not support"
+    if report_format < FIRST_FORMAT_WITH_CONSTANTS and find_given_constant(protocol) is not None:
+        reasons.setdefault(SIMULATION, "this spec has `given` constants, which `simulate` does not support")
+        reasons[COMPARISON] = "this spec has `given` constants, which `compare` does not support"
     if objection := find_objection(protocol):
         reasons[COMPARISON] = f"this spec {objection}"
     return reasons

@@ -62,7 +62,9 @@ def check_report(request: ReportOptions) -> NoReturn:
         generate = try_generate_node_for_format_1 if received.report.format == 1 else try_generate_node
         version = __version__ if is_this_build(received.report.made_by) else received.version or __version__
         parts = frozenset(received.report.asked)
-        report, _, _ = build_report(protocol, parts, lambda *_: certified, context, version, generate)
+        report, _, _ = build_report(
+            protocol, parts, lambda *_: certified, context, version, generate, received.report.format
+        )
         differences = compare_reports(received, report, protocol)
         unconfirmed = [*differences.open, *(() if rechecked is None else rechecked.found.open)]
         _report_and_exit(received, [*errors, *differences.wrong], unconfirmed, rechecked, differences.unverified)

@@ -12,10 +12,10 @@ from click.exceptions import Exit
 from oneleader.cli.console import fail, handle_output_errors, read, save_trace, show_trace, write
 from oneleader.cli.distribution import exit_on_cluster_error
 from oneleader.cli.formats import CHART
-from oneleader.cli.generate import emit, reject_given_constants
+from oneleader.cli.generate import emit
 from oneleader.cli.options.nodes import SimulateOptions
 from oneleader.cli.resume import open_run
-from oneleader.cli.simulation_options import parse_cluster_row, parse_timer_durations
+from oneleader.cli.simulation_options import parse_cluster_row, parse_given_values, parse_timer_durations
 from oneleader.cli.validate_trace import show_refusal, with_other
 from oneleader.modelcheck.render.labels import format_property_list
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
@@ -23,6 +23,7 @@ from oneleader.runtime.durations import DurationError, parse_duration_range
 from oneleader.runtime.simulation.world import Link
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import compare_for_upgrade
+from oneleader.tools.given import convert_for_nodes, describe_given_values
 from oneleader.tools.simulate.as_json import (
     FailingRun,
     list_non_safety_properties,
@@ -52,7 +53,6 @@ WORLDLY = {
 def run(request: SimulateOptions) -> None:
     """Run the simulation, and exit with status 1 if a run fails."""
     protocol = read(request.spec)
-    reject_given_constants(protocol, "simulate")
     mixed = with_other(request.upgrades, request.begin, protocol)
     world = build_world(protocol, request, mixed)
     if request.runs < 1:
@@ -141,7 +141,7 @@ def build_world(protocol: Protocol, request: SimulateOptions, both: MixedCluster
         sizes, founders = (sizes[0] + SPARE_NODES,), sizes[0]
     every, lasting, asks = (time for time, _ in times)
     world = World(sizes, request.seconds, faults, every, lasting, asks, link, store, request.drift, timers, founders)
-    return replace(world, cleanup=cleanup[0])
+    return replace(world, cleanup=cleanup[0], given=parse_given_values(protocol, sizes, request.given))
 
 
 def _parse_faults(protocol: Protocol, words: str | None, sizes: tuple[int, ...], *, upgrades: bool) -> tuple[str, ...]:
@@ -188,6 +188,8 @@ def _format_reproduction_command(request: SimulateOptions, seed: int) -> str:
             words += [f"--{option.name}", str(value)]
     for timer in request.timers:
         words += ["--timer", timer]
+    for values in request.given:
+        words += ["--given", values]
     for assignment in request.begin:
         words += ["--begin", assignment]
     return shlex.join(words)
@@ -206,6 +208,8 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
         f"{protocol.name}: {runs} of {sizes}, {total.seconds:,.1f} simulated seconds in {result.seconds:.1f} s ({ids})",
         f"  {faults}; {total.messages:,} messages; {total.elections:,} leaders elected",
     ]
+    if world.given:
+        lines.append(f"  constants {describe_given_values(convert_for_nodes(world.given))}; set others with --given")
     if "members" in world.faults or total.changed:
         founders = world.founders or world.sizes[0]
         lines.append(f"  {founders} initial members; {total.changed:,} membership changes")

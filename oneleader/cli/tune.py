@@ -8,6 +8,7 @@ import math
 import sys
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Literal
 
@@ -16,13 +17,14 @@ from click.exceptions import Exit
 from oneleader import format_install_command
 from oneleader.cli.console import fail, handle_output_errors, read, write, write_bytes
 from oneleader.cli.distribution import exit_on_cluster_error
-from oneleader.cli.generate import EXIT_UNKNOWN, emit, reject_given_constants
+from oneleader.cli.generate import EXIT_UNKNOWN, emit
 from oneleader.cli.options.nodes import TuneOptions
 from oneleader.cli.resume import open_run
-from oneleader.cli.simulation_options import parse_cluster_sizes
+from oneleader.cli.simulation_options import parse_cluster_sizes, parse_given_values
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.runtime.simulation.cluster import ImpossibleStepError, TwoLeadersError
 from oneleader.spec.protocol import FaultKind, Protocol
+from oneleader.tools.given import convert_for_nodes
 from oneleader.tools.tune.distributions import Distribution, DistributionError, parse_distribution, read_round_trips
 from oneleader.tools.tune.export import to_csv, to_json
 from oneleader.tools.tune.measurements import Measurement
@@ -70,7 +72,6 @@ def _tune(
 ) -> None:
     assert protocol.leader is not None
     leaders = ground.sizes[protocol.leader.kind]
-    reject_given_constants(protocol, "tune")
     files = emit(protocol, PACKAGE, "oneleader.runtime").files
     start_time = time.monotonic()
     try:
@@ -127,6 +128,8 @@ def _plan_sweep(protocol: Protocol, request: TuneOptions) -> tuple[SweepParamete
         fail(f"{request.spec}: cannot measure failover, because the spec has no `crash` or `restart` fault")
     world = _build_world(protocol, request)
     sizes = _parse_sizes(protocol, request)
+    given = parse_given_values(protocol, tuple(sizes.values()), request.given)
+    world = replace(world, given=convert_for_nodes(given))
     default_setting = _get_default_setting(protocol, roles)
     electors = sum(
         sizes[kind.name] for kind in protocol.kinds if any(timer.name == roles.election for timer in kind.timers)

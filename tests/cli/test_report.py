@@ -103,11 +103,6 @@ def test_report_for_violated_spec_exits_with_1(tmp_path: Path) -> None:
     assert (tmp_path / "found").read_text().startswith("## half&#95;is&#95;enough: violated\n")
 
 
-def test_spec_with_given_constants_has_no_simulation_or_comparison():
-    reasons = find_unavailable_sections(api.load("priority"), Mock())
-    assert set(reasons) == {SIMULATION, COMPARISON}
-
-
-def test_compare_rejects_given_constants():
-    with pytest.raises(api.InputError, match="given"):
-        api.compare(api.load("priority"))
+def test_only_earlier_formats_omit_simulation_and_comparison_for_given_constants() -> None:
+    assert find_unavailable_sections(api.load("priority"), Mock()) == {}
+    assert set(find_unavailable_sections(api.load("priority"), Mock(), 2)) == {SIMULATION, COMPARISON}

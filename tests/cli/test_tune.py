@@ -47,7 +47,7 @@ def test_tune_writes_json_csv_and_plot(tmp_path: Path) -> None:
     assert found["front"] == [1]
     own, quick = (one["failover"]["mean_seconds"]["value"] for one in found["settings"])
     # Both times include the wait for the promises to the old leader.
-    assert 0.55 < own < 0.7
+    assert 0.35 < own < 0.41
     assert 0.12 < quick < 0.18
     assert {one["false_elections"]["how"] for one in found["settings"]} == {"none seen"}
     assert found["in_words"][0] == "Recommended: election timeout 50 ms .. 100 ms, heartbeat 20 ms"

@@ -12,6 +12,7 @@ from oneleader.cli.options.shared import (
     Begin,
     Cluster,
     Deployment,
+    Given,
     Jobs,
     On,
     Plot,
@@ -342,6 +343,7 @@ class SimulateOptions:
         "100 ms"
     )
     timers: Timers = ()
+    given: Given = ()
     jobs: Jobs = None
     on: On = None
     trace: Annotated[
@@ -400,6 +402,7 @@ class CompareOptions:
     store: Store = "0 ms .. 2 ms"
     loss: Annotated[float, Option("Set the probability that a message is lost.", metavar="FRACTION")] = 0.0
     timers: Timers = ()
+    given: Given = ()
     availability: Annotated[float, Option("Set the probability that a single node is up.", metavar="FRACTION")] = 0.99
     trials: Annotated[int, Option("Simulate this many leader crashes.", metavar="N")] = 1000
     seed: Annotated[
@@ -513,6 +516,7 @@ class TuneOptions:
         str | None,
         Option("Try these heartbeat intervals.", metavar="LIST", shown="2/5, 1/3, 1/5 and 1/10 of the minimum timeout"),
     ] = None
+    given: Given = ()
     false_elections: Annotated[float, Option("Accept this many spurious elections per day.", metavar="N")] = 1.0
     seed: Annotated[int, Option("Set the random seed.", metavar="N")] = 1
     jobs: Jobs = None

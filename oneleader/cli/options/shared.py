@@ -117,6 +117,14 @@ RoundTrips = Annotated[
     ),
 ]
 Store = Annotated[str, Option("Set the time that a disk write takes.", metavar="TIMES")]
+Given = Annotated[
+    tuple[str, ...],
+    Option(
+        "Set a `given` constant for each node, for example priority=3,1,1 (repeatable).",
+        metavar="NAME=VALUES",
+        shown="consecutive values",
+    ),
+]
 Timers = Annotated[
     tuple[str, ...],
     Option(

@@ -9,6 +9,7 @@ import msgspec
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer, ScenarioResult
 from oneleader.modelcheck.render.json_parts import (
     Count,
+    GivenPart,
     Hash,
     Part,
     Positive,
@@ -28,6 +29,7 @@ from oneleader.tools.compare.tolerance import Tolerance
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.write_latency import Writes
 from oneleader.tools.compare.zones import Placement
+from oneleader.tools.given import convert_for_json
 from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.tune.export import EstimatePart, estimate_part, finite_or_none
 
@@ -51,6 +53,7 @@ class AssumptionsPart(Part):
     idle_seconds: Annotated[float, with_description("How long each size runs without faults, in simulated seconds.")]
     samples_of_writes: Positive
     confidence: Annotated[float, msgspec.Meta(ge=0.95, le=0.95, description="The confidence level of all intervals.")]
+    given: GivenPart = msgspec.field(default_factory=dict)
 
 
 class ScenarioPart(Part):
@@ -308,6 +311,7 @@ def _convert_assumptions(inputs: Assumptions) -> AssumptionsPart:
         idle_seconds=plan.stretches * plan.seconds,
         samples_of_writes=inputs.samples,
         confidence=0.95,
+        given=convert_for_json(world.given),
     )
 
 

@@ -13,7 +13,7 @@ from rich.text import Text
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer as Survival
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.immutable import immutable
-from oneleader.tools.compare.commentary import build_commentary
+from oneleader.tools.compare.commentary import build_commentary, describe_constants
 from oneleader.tools.compare.number_format import (
     format_availability,
     format_confidence_interval,
@@ -223,5 +223,6 @@ def list_footnotes(comparison: Comparison) -> list[str]:
             f"Message latency: {assumptions.world.delay}. Disk write latency: {assumptions.world.store}. Timers: "
             f"{timers or 'as in the spec'}."
         ),
+        *describe_constants(comparison),
         "The range below a sampled figure is its 95 % confidence interval.",
     ]

@@ -24,6 +24,7 @@ from oneleader.tools.compare.number_format import (
     join_words,
 )
 from oneleader.tools.compare.result import Comparison, SizeResult
+from oneleader.tools.given import describe_given_values
 from oneleader.tools.tune.estimates import Estimate
 
 
@@ -143,3 +144,11 @@ def _compare_estimates(
     """Yield a difference if the confidence intervals are disjoint. For every sampled figure, higher is worse."""
     if before is not None and after is not None and (after.low > before.high or after.high < before.low):
         yield Difference(text.format(format_value(after.value), format_value(before.value)), after.value > before.value)
+
+
+def describe_constants(comparison: Comparison) -> Iterator[str]:
+    """Yield the sentences that say which values of the `given` constants the results cover, if the spec has any."""
+    if given := comparison.assumptions.world.given:
+        yield "The safety result covers all values of the constants."
+        smaller = ", of which smaller sizes take the first" if len(comparison.of_sizes) > 1 else ""
+        yield f"The other results are for {describe_given_values(given)}{smaller} (see --given)."

@@ -9,6 +9,4 @@ def find_objection(protocol: Protocol) -> str:
     """Return the reason why the spec's cluster sizes cannot be compared, if there is one."""
     if protocol.timed:
         return "has a `timed` declaration, which `compare` does not support"
-    if any(variable.given is not None for kind in protocol.kinds for variable in kind.variables):
-        return "has `given` constants, which `compare` does not support"
     return "" if protocol.leader is not None else "has no `leader` declaration, so there is no election to compare"

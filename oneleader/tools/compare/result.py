@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -34,7 +35,8 @@ class Assumptions:
     """The assumptions behind the figures, in addition to the spec.
 
     `within` gives the search bounds in the syntax of a check. `each` is the fraction of the time that each process is
-    up. `samples` is the number of write latencies to sample.
+    up. `samples` is the number of write latencies to sample. `given` has the values of the constants for the largest
+    size, of which a smaller size takes the first.
     """
 
     within: str
@@ -43,6 +45,7 @@ class Assumptions:
     timers: Mapping[str, tuple[float, float]]
     plan: Plan
     samples: int
+    given: Beginning = ()
 
 
 @immutable

@@ -72,7 +72,12 @@ def run_comparison(
     _require_bounds(request, options)
     start_time = time.monotonic()
     search = NativeEngine(
-        protocol, row, states=0 if has_own_limit else DEFAULT_STATES, seconds=seconds, memory_bytes=memory
+        protocol,
+        row,
+        states=0 if has_own_limit else DEFAULT_STATES,
+        seconds=seconds,
+        memory_bytes=memory,
+        given=assumptions.given,
     )
     with search, start_workers(protocol, files, run, request.cluster) as work:
         pending = {

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from oneleader.modelcheck.fault_tolerance.models import build_scenario_model
 from oneleader.modelcheck.fault_tolerance.scenarios import Survives, describe_scenario
 from oneleader.modelcheck.proof.scope import find_singleton_kinds
 from oneleader.modelcheck.search.checks import Options
-from oneleader.modelcheck.search.models import build_model
 from oneleader.spec.protocol import Protocol, Row
 from oneleader.tools.compare.check_results import check_size
 from oneleader.tools.compare.quorums import compute_quorum
@@ -28,7 +28,7 @@ def analyze_size(
     protocol: Protocol,
     row: Row,
     nodes: int,
-    given: Assumptions,
+    assumptions: Assumptions,
     survives: Survives,
     options: Options,
     proof: ProofStatus,
@@ -40,7 +40,7 @@ def analyze_size(
         EngineUnavailableError: No engine can search the spec.
     """
     sizes = sizes_of(protocol, nodes)
-    model = build_model(protocol, row, sizes, options)
+    model = build_scenario_model(protocol, row, sizes, assumptions.given)
     checked = check_size(protocol, row, sizes, _limit_if_proved(options, proof))
 
     def compute_tolerance() -> Tolerance:
@@ -63,19 +63,20 @@ def analyze_size(
         row,
         sizes,
         proof.status,
+        assumptions.given,
         None if is_timed else options.limits.memory_bytes,
     )
     tolerance = options.run.cache.compute(
         cache_key, compute_tolerance, lambda result: not (is_timed and result.unknown)
     )
-    options.run.report(f"size {nodes}: sampling {given.samples:,} writes")
+    options.run.report(f"size {nodes}: sampling {assumptions.samples:,} writes")
     return SizeResult(
         nodes,
         model,
         compute_quorum(model),
         tolerance,
-        compute_availability(protocol, sizes, tolerance, given.each),
-        writes_of(model, given.world.delay, given.world.store, given.samples, given.plan.seed),
+        compute_availability(protocol, sizes, tolerance, assumptions.each),
+        writes_of(model, assumptions.world.delay, assumptions.world.store, assumptions.samples, assumptions.plan.seed),
         None,
         None,
         "",

@@ -14,7 +14,7 @@ from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT
 from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.advice import describe_safety, recommend
 from oneleader.tools.compare.as_table import NOTHING, wrap
-from oneleader.tools.compare.commentary import list_warnings
+from oneleader.tools.compare.commentary import describe_constants, list_warnings
 from oneleader.tools.compare.number_format import (
     format_availability,
     format_confidence_interval,
@@ -194,6 +194,7 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
             "" if comparison.any_number_goal == CAN_ELECT else ", unless one of its nodes already leads"
         )
         yield f"A connected majority can always {goal} (proved for 2 or more nodes)."
+    yield from describe_constants(comparison)
     sizes = comparison.of_sizes
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
     reasons |= {size.explored.reason for size in sizes if describe_safety(size) == "unknown"}

@@ -113,6 +113,7 @@ def build_simulation_section(protocol: Protocol, result: CampaignResult) -> Simu
 
 
 def _summarize_simulation(protocol: Protocol, simulation: CampaignResult) -> Iterator[str]:
+    from oneleader.tools.given import convert_for_nodes, describe_given_values
     from oneleader.tools.simulate.as_json import sum_statistics
 
     wording = load_wording()
@@ -120,6 +121,8 @@ def _summarize_simulation(protocol: Protocol, simulation: CampaignResult) -> Ite
     world = simulation.world
     runs = f"{len(simulation.counted):,} runs of {wording.format(describe_sizes(protocol, [world.sizes]))}"
     yield f"{runs}, {total.seconds:,.0f} simulated seconds in total, starting at seed {total.seed}."
+    if world.given:
+        yield f"The constants were {describe_given_values(convert_for_nodes(world.given))}."
     yield f"{total.faults:,} faults: {wording.format(join_statements('and', list(world.faults))) or 'none'}."
     yield f"{total.messages:,} messages; {total.elections:,} leaders elected."
     if simulation.wrong is not None:

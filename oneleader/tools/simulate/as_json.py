@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 
+import msgspec
+
 from oneleader.modelcheck.render.json_parts import (
     Count,
+    GivenPart,
     Hash,
     NotDecided,
     Part,
@@ -27,6 +30,7 @@ from oneleader.modelcheck.traces.trace import Trace
 from oneleader.runtime.simulation.schedule import Schedule
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
+from oneleader.tools.given import convert_for_json, convert_for_nodes
 from oneleader.tools.simulate.runs import Run, RunStatistics
 from oneleader.tools.simulate.world import FAULTS, World
 
@@ -112,6 +116,7 @@ class SimulatedFile(Part):
     ]
     not_decided: NotDecided
     wrong: WrongPart | None
+    given: GivenPart = msgspec.field(default_factory=dict)
 
 
 def sum_statistics(counted: Sequence[RunStatistics]) -> RunStatistics:
@@ -171,6 +176,7 @@ def simulation_to_json(
             not_judged=list(list_skipped_properties(protocol, world)),
             not_decided=[*list_skipped_properties(protocol, world), *list_non_safety_properties(protocol)],
             wrong=None if wrong is None else _convert_failure(wrong),
+            given=convert_for_json(convert_for_nodes(world.given)),
         )
     )
 

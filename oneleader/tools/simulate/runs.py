@@ -33,6 +33,7 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.spec.upgrade import parse_initializers
+from oneleader.tools.given import convert_for_nodes
 from oneleader.tools.simulate.world import World, schedule_of
 
 SHRINK_SLACK_SECONDS = 1.0
@@ -92,7 +93,7 @@ def run(
     whole, changes = (
         (protocol, None) if changing is None else (changing.both.protocol, map_switch_actions(changing.both))
     )
-    watch = create_monitor(whole, world.sizes, earlier, _initial_members(world), changes)
+    watch = create_monitor(whole, world.sizes, earlier, _initial_members(world), changes, world.given)
     lines = Lines()
     changed = upgraded = 0
     ran_new: set[Name] = set()
@@ -215,6 +216,7 @@ def _build_cluster(
         founders=world.founders,
         others=None if changing is None else processes,
         lease=LeaseSettings(world.cleanup, world.drift, runs_blocks=is_guaranteed),
+        given=convert_for_nodes(world.given),
     )
 
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from itertools import product
 from typing import Any
 
+from oneleader.modelcheck.semantics.initial_states import Beginning
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.reference import enumerate_values
 from oneleader.modelcheck.upgrades.mixed_cluster import MixedCluster
@@ -62,6 +63,7 @@ class World:
         store: The minimum and maximum duration of a disk write.
         drift: The maximum clock drift, as a fraction.
         cleanup: The longest time that a leadership block takes to end, which is also the nodes' setting `cleanup`.
+        given: The values of the spec's constants.
     """
 
     sizes: tuple[int, ...]
@@ -78,6 +80,7 @@ class World:
     """The number of initial members if membership can change. None means all nodes."""
     before: OldVersion | None = None
     cleanup: float = DEFAULT_CLEANUP_SECONDS
+    given: Beginning = ()
 
 
 def explain_unsupported_fault(

@@ -12,6 +12,7 @@ import msgspec
 
 from oneleader.modelcheck.render.json_parts import (
     Count,
+    GivenPart,
     Hash,
     Part,
     Positive,
@@ -22,6 +23,7 @@ from oneleader.modelcheck.render.json_parts import (
     with_description,
 )
 from oneleader.spec.protocol import Protocol
+from oneleader.tools.given import convert_for_json
 from oneleader.tools.tune.estimates import CONFIDENCE, Estimate
 from oneleader.tools.tune.measurements import COUNTED, FORCED, NONE_SEEN, Measurement
 from oneleader.tools.tune.probe import SweepParameters
@@ -62,6 +64,7 @@ class WorldPart(Part):
     crash_is_seen: Annotated[
         bool, with_description("Whether a crash closes connections immediately. If not, peers detect it by a timeout.")
     ]
+    given: GivenPart = msgspec.field(default_factory=dict)
 
 
 class TimersPart(Part):
@@ -212,6 +215,7 @@ def _convert_world(world: World) -> WorldPart:
         store=str(world.store),
         pauses=PausesPart(pauses.apart, str(pauses.lasting)) if pauses is not None else None,
         crash_is_seen=world.seen,
+        given=convert_for_json(world.given),
     )
 
 

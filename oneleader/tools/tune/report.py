@@ -7,6 +7,7 @@ import re
 import textwrap
 from collections.abc import Sequence
 
+from oneleader.tools.given import describe_given_values
 from oneleader.tools.tune.distributions import format_seconds
 from oneleader.tools.tune.estimates import Estimate
 from oneleader.tools.tune.measurements import COUNTED, FORCED, NONE_SEEN, UNSTABLE, Measurement
@@ -35,6 +36,8 @@ def describe_world(world: World) -> str:
         parts.append(f"process pauses of {pauses.lasting} about every {format_seconds(pauses.apart)}")
     if world.lease is not None:
         parts.append(f"one leader at a time, with {format_seconds(world.lease.cleanup)} for cleanup")
+    if world.given:
+        parts.append(f"constants {describe_given_values(world.given)}")
     return "; ".join(parts)
 
 

@@ -15,6 +15,7 @@ from oneleader.runtime.simulation.cluster import TwoLeadersError
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.sizes import sizes_of
 from oneleader.tools.compare.trials import CrashTask
+from oneleader.tools.given import choose_given_values, convert_for_nodes
 from oneleader.tools.tune.compiled_cluster import UnsupportedRunError, compile_processes
 from oneleader.tools.tune.distributions import Constant, Exponential, Lognormal, Uniform
 from oneleader.tools.tune.importance_sampling import sample_windows
@@ -30,7 +31,17 @@ WORLDS = {
     "seen": replace(ROUGH, seen=True, in_order=True, duplication=0.0),
     "zones": World(Constant(0.001), distances=tuple(tuple(0.01 * abs(a - b) for a in range(5)) for b in range(5))),
 }
-SPECS = ("production", "raft", "prevote", "etcd_raft", "production_members", "paxos", "lock_service", "viewstamped")
+SPECS = (
+    "production",
+    "raft",
+    "prevote",
+    "etcd_raft",
+    "production_members",
+    "paxos",
+    "lock_service",
+    "viewstamped",
+    "priority",
+)
 
 
 def generate_files(protocol: Protocol) -> Mapping[str, str]:
@@ -50,7 +61,8 @@ def get_outcome(measure: Callable[[Processes], object], processes: Processes) ->
 def test_compiled_trials_equal_those_of_replicas(spec: str, world_name: str, nodes: int) -> None:
     protocol = api.load(spec)
     sizes = {kind.name: size for kind, size in zip(protocol.kinds, sizes_of(protocol, nodes), strict=True)}
-    world = replace(WORLDS[world_name], lease=choose_default_lease(protocol))
+    given = convert_for_nodes(choose_given_values(protocol, tuple(sizes.values()), {}))
+    world = replace(WORLDS[world_name], lease=choose_default_lease(protocol), given=given)
     measures: list[Callable[[Processes], object]] = [
         lambda processes: list(measure_failovers(processes, sizes, world, {}, 1, 12, limit=10.0, down=nodes // 5)),
         lambda processes: list(measure_failovers(processes, sizes, world, {}, 2, 3, limit=10.0, after_heartbeat=True)),
