@@ -53,7 +53,7 @@ class AssumptionsPart(Part):
     idle_seconds: Annotated[float, with_description("How long each size runs without faults, in simulated seconds.")]
     samples_of_writes: Positive
     confidence: Annotated[float, msgspec.Meta(ge=0.95, le=0.95, description="The confidence level of all intervals.")]
-    given: GivenPart = msgspec.field(default_factory=dict)
+    given: GivenPart
 
 
 class ScenarioPart(Part):

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal
 
-import msgspec
-
 from oneleader.modelcheck.render.json_parts import (
     Count,
     GivenPart,
@@ -116,7 +114,7 @@ class SimulatedFile(Part):
     ]
     not_decided: NotDecided
     wrong: WrongPart | None
-    given: GivenPart = msgspec.field(default_factory=dict)
+    given: GivenPart
 
 
 def sum_statistics(counted: Sequence[RunStatistics]) -> RunStatistics:

@@ -64,7 +64,7 @@ class WorldPart(Part):
     crash_is_seen: Annotated[
         bool, with_description("Whether a crash closes connections immediately. If not, peers detect it by a timeout.")
     ]
-    given: GivenPart = msgspec.field(default_factory=dict)
+    given: GivenPart
 
 
 class TimersPart(Part):

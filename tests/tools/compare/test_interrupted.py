@@ -7,7 +7,9 @@ from oneleader.modelcheck.search.checks import Options
 from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.typecheck import load
 from oneleader.tools.compare import sizes
-from oneleader.tools.compare.result import ProofStatus
+from oneleader.tools.compare.result import Assumptions, ProofStatus
+from oneleader.tools.compare.trials import Plan
+from oneleader.tools.tune.world import World
 
 
 def test_interrupt_during_tolerance_analysis_propagates(monkeypatch):
@@ -16,5 +18,6 @@ def test_interrupt_during_tolerance_analysis_propagates(monkeypatch):
 
     monkeypatch.setattr(sizes, "check_size", lambda *_: None)
     raft = load(list_builtin_specs()["raft"])[0]
+    assumptions = Assumptions("", 0.99, World(), {}, Plan(), 1)
     with pytest.raises(KeyboardInterrupt):
-        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, None, survives, Options(), ProofStatus())
+        sizes.analyze_size(raft, raft.checks[0].rows[0], 2, assumptions, survives, Options(), ProofStatus())
