@@ -34,7 +34,8 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     """
     mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(protocol.properties))
     groups = group_by_excluded_faults(protocol, assumptions.faults)
-    return not mentions_messages and not protocol.timed and not any(groups) and not assumptions.without
+    has_delay = protocol.timing is not None and protocol.timing.delay is not None
+    return not mentions_messages and not has_delay and not any(groups) and not assumptions.without
 
 
 def includes_own_network(protocol: Protocol, assumptions: Assumptions) -> bool:

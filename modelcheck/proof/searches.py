@@ -1,8 +1,8 @@
 """Choose the sources of clauses for a spec and their order, and run the invariant search on each.
 
-Frames need an untimed spec and a monotonic message set. They come first for elections that count votes and for Paxos.
-Templates also handle clocks and networks that preserve order or never duplicate, so they come first for rings and
-locks. Their longer clauses are the last resort for every spec.
+Frames need a monotonic message set. They come first for elections that count votes, for Paxos and for leases. Templates
+also handle networks that preserve order or never duplicate, so they come first for rings and locks. Their longer
+clauses are the last resort, except for leases: templates do not compare clocks, so these searches would be futile.
 """
 
 from __future__ import annotations
@@ -21,6 +21,8 @@ from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, LARGE
 from oneleader.modelcheck.proof.inference.pair_tokens import reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, is_relational
+from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
@@ -86,11 +88,13 @@ class Search:
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
         search_run = run.within(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
-        source: SourceFactory = FrameClauses
+        source: SourceFactory = partial(FrameClauses, tolerates_loss=self.is_for_any_network)
         if self.effort is not None:
             source = partial(TemplateClauses, effort=self.effort, tolerates_loss=self.is_for_any_network)
         settings = make_search_settings(protocol, self.assumptions)
         settings = with_weakest_network(settings) if self.is_for_any_network else settings
+        if self.effort is None:
+            settings = {size: replace(item, protocol=add_backers(item.protocol)) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
         invariant = search.find_invariant()
         if invariant is None and self == Search(attempts.assumptions):
@@ -138,13 +142,24 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     if may_weaken and not network.reordering and not network.duplication:
         unordered = replace(assumptions, network=replace(network, reordering=True))
         short.append(Search(unordered, " on a network with reordering"))
-    if protocol.timed or not (network.is_growing_set or may_weaken):
-        return [*short, *longer]
     weakest = replace(assumptions, network=WEAKEST_NETWORK)
     frames = Search(weakest, " that relates messages to the state of the nodes", effort=None)
+    if not (network.is_growing_set or may_weaken):
+        frames = replace(frames, assumptions=assumptions, is_for_any_network=True)
+    if protocol.timing is not None and protocol.timing.delay is not None:
+        return short[:1]  # It reports that no search supports a `delay`.
+    if has_lease(protocol, assumptions):
+        return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
+    if frames.is_for_any_network and not protocol.timed:
+        return [*short, *longer]
     if is_relational(declare_majorities(protocol)):
         return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short, *longer]
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
+
+
+def has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
+    """Return whether a spec has timers that clauses can compare."""
+    return protocol.timed and bool(list_timer_pairs(make_setting(protocol, FIRST_SIZE, assumptions).protocol))
 
 
 def _choose_repair(proof: Proof, invariant: Invariant) -> tuple[int, frozenset[ProofGoal]] | None:

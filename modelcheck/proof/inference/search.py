@@ -15,7 +15,9 @@ from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch,
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, SINGLE_PROCESS, ClauseSource, InvariantPart
 from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
-from oneleader.modelcheck.proof.inference.relational.lemmas import has_paxos_acceptors
+from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lease_backers import find_backers, merge_backer_clauses
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, has_paxos_acceptors
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.spec.immutable import immutable
@@ -163,4 +165,26 @@ def _build_invariant(backward: BackwardSearch) -> Invariant:
         for place, parts in backward.used[target].items():
             for name in (goal, *([MINORITY_CANNOT_ELECT] if target == Goal(LEADER_HOLDS_QUORUM) else [])):
                 needs[place.name, name] = tuple(dict.fromkeys((*needs.get((place.name, name), ()), *parts)))
-    return Invariant(tuple(part for part in needed_goals if not isinstance(part, Goal)), needs)
+    return _eliminate_backers(Invariant(tuple(part for part in needed_goals if not isinstance(part, Goal)), needs))
+
+
+def _eliminate_backers(invariant: Invariant) -> Invariant:
+    """Replace the parts about each ghost variable of `lease_backers` with lemmas that the spec can state."""
+    by_variable: dict[str, list[Clause | Lemma]] = {}
+    for part in invariant.parts:
+        if isinstance(part, Clause | Lemma) and (backers := find_backers(part.expression)) is not None:
+            by_variable.setdefault(backers.variable, []).append(part)
+    replacements: dict[InvariantPart, list[Lemma]] = {}
+    for parts in by_variable.values():
+        clauses = [part.expression for part in parts if isinstance(part, Clause)]
+        merged = [merge_backer_clauses(part, clauses) for part in parts if isinstance(part, Lemma)]
+        replacements |= dict.fromkeys(parts, merged)
+
+    def substitute(*parts: InvariantPart) -> tuple[InvariantPart, ...]:
+        return tuple(dict.fromkeys(new for part in parts for new in replacements.get(part, [part])))
+
+    needs: dict[tuple[str, InvariantPart], tuple[InvariantPart, ...]] = {}
+    for (step, goal), hypotheses in invariant.needs.items():
+        for target in substitute(goal):
+            needs[step, target] = substitute(*needs.get((step, target), ()), *hypotheses)
+    return Invariant(substitute(*invariant.parts), needs)

@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     everyone,
     list_fact_types,
 )
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld, Truths
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
@@ -251,6 +252,8 @@ class State:
                 yield 1, ir.Constant(True, column.type), {}
             case (EnumType(values) as type_) | OptionType(EnumType(values) as type_):
                 yield from ((encode_table_value(value, type_), ir.Constant(value, type_), {}) for value in values)
+            case ClockType(low, high):
+                yield from ((value, ir.Constant(value, column.type), {}) for value in range(low, high + 1) if value)
             case NatType() | IntType() | NumberType():
                 yield from ((value, ir.Constant(value, NAT), {}) for value in self.world.clauses.numbers if value)
             case _:

@@ -64,9 +64,15 @@ def test_ring_gets_the_relational_search_between_short_and_long_clauses():
 def test_relational_search_is_skipped_if_the_network_cannot_be_weakened():
     text = (ELECTIONS / "crdb_raft_leader.elect").read_text(encoding="utf-8")
     text += "\nmessage note()\non note() from peer: pass\nsafety no_note: forall note() from a to b: false\n"
-    for protocol in (api.parse(text), api.load("lease")):
-        assert all(search.effort is not None for search in plan(protocol))
-        assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
+    protocol = api.parse(text)
+    assert all(search.effort is not None for search in plan(protocol))
+    assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
+
+
+def test_timed_spec_that_mentions_messages_is_proved_on_its_own_network():
+    protocol = api.load("lease")
+    assert [search.is_for_any_network for search in plan(protocol) if search.effort is None] == [True]
+    assert all(search.assumptions == resolve_assumptions(protocol) for search in plan(protocol))
 
 
 @pytest.mark.slow

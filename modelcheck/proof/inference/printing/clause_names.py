@@ -8,6 +8,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.modelcheck.render.layout import join_words
@@ -79,7 +80,9 @@ def _iter_names(value: Expression) -> Iterator[str]:
     if isinstance(value, Local) and not isinstance(value.type, ProcessType):
         yield value.name
     for part in walk_nodes(value):
-        if isinstance(part, Read | IsArmed):
+        if isinstance(part, Read) and isinstance(part.type, ClockType):
+            yield f"{part.type.clock.timer} timer"
+        elif isinstance(part, Read | IsArmed):
             yield part.variable if isinstance(part, Read) else f"{part.timer} timer"
 
 
@@ -104,7 +107,7 @@ def _describe_fact(fact: Fact) -> str:
         case Form.PROCESS:
             return fact.declared_name
         case Form.MESSAGE:
-            return f"{fact.declared_name} message"
+            return f"{'current ' * fact.is_current_grant}{fact.declared_name} message"
         case Form.MEMBER:
             return f"{'entry' if fact.is_map else 'member'} of {fact.declared_name}"
         case Form.LED:

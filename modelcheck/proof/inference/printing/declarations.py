@@ -9,6 +9,7 @@ from oneleader.modelcheck.proof.encode.claims import LEADERS_ARE_RECORDED, MINOR
 from oneleader.modelcheck.proof.inference.printing.clause_names import describe_part
 from oneleader.modelcheck.proof.inference.printing.clause_text import ClauseWriter, candidate_to_expression
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
+from oneleader.modelcheck.proof.inference.relational.lease_timers import restore_elapsed
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.templates.shapes import Candidate
 from oneleader.spec.format import format_source
@@ -50,4 +51,4 @@ def declare_part(
     if isinstance(part, Candidate):
         return ClauseDeclaration(name, role, candidate_to_expression(protocol, part), without)
     expression = part.printed if isinstance(part, Lemma) and part.printed is not None else part.expression
-    return ClauseDeclaration(name, role, ClauseWriter(protocol).renamed(expression), without)
+    return ClauseDeclaration(name, role, ClauseWriter(protocol).renamed(restore_elapsed(expression)), without)

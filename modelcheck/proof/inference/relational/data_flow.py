@@ -6,11 +6,13 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import assert_never
 
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_compared_clocks
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
     contains_node,
+    find_nodes,
     inline_definitions,
     iter_subexpressions,
     list_free_locals,
@@ -18,7 +20,10 @@ from oneleader.spec.traversal import (
     walk_nodes,
     walk_with_callees,
 )
-from oneleader.spec.types import ProcessType, SetType
+from oneleader.spec.types import BOOL, ProcessType, SetType
+
+GHOST_PREFIX = "backers/"
+"""The prefix of the variables that `lease_backers` adds. No spec can declare such a name."""
 
 
 @immutable
@@ -107,6 +112,25 @@ def iter_atoms(condition: ir.Expression) -> Iterator[ir.Expression]:
         yield condition
 
 
+def is_ghost(variable: str) -> bool:
+    return variable.startswith(GHOST_PREFIX)
+
+
+def is_set_predicate(definition: ir.Definition) -> bool:
+    """Return whether a definition may be a quorum system: a condition on a set that reads no variables."""
+    is_set = [isinstance(parameter.type, SetType) for parameter in definition.parameters]
+    return definition.kind is None and definition.body.type == BOOL and is_set == [True]
+
+
+def list_quorum_tests(protocol: Protocol, code: object) -> list[ir.Apply]:
+    """Return the calls of quorum systems in some code, including those in the definitions that it uses."""
+    systems = [definition.name for definition in protocol.definitions if is_set_predicate(definition)]
+    calls = find_nodes(
+        tuple(inline_definitions(call, protocol, systems) for call in find_nodes(code, ir.Apply)), ir.Apply
+    )
+    return list(dict.fromkeys(calls))
+
+
 def list_tested_atoms(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return the atoms that the handlers and the leader condition of a process type test."""
     tests = [test for effect in list_effects(protocol) if effect.handler.kind == kind for test in effect.tests]
@@ -119,19 +143,26 @@ def list_state_conditions(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return conditions on `self` that comparisons of scalar variables cannot express.
 
     They are the spec's own tests of sets, whether a process belongs to its own sets, and whether its timers are armed.
+    A grantor's promise also holds while it is down.
     """
     process = ir.Self(ProcessType(kind))
     declared = protocol.kind(kind)
-    own_sets = [variable for variable in declared.variables if variable.type == SetType(process.type)]
+    own_sets = [
+        variable
+        for variable in declared.variables
+        if variable.type == SetType(process.type) and not is_ghost(variable.name)
+    ]
     tested = [
         atom
         for atom in list_tested_atoms(protocol, kind)
         if _is_about_sets(atom) and not list_free_locals(atom) and process in walk_nodes(atom)
     ]
+    crashes = any(fault.kind is ir.FaultKind.CRASH and fault.happens_to(kind) for fault in protocol.faults)
     conditions = [
         *tested,
         *(ir.Member(process, ir.Read(process, variable.name, variable.type)) for variable in own_sets),
         *(ir.IsArmed(process, timer.name) for timer in declared.timers),
+        *([ir.IsUp(process)] if crashes and list_compared_clocks(protocol, kind) else []),
     ]
     return list(dict.fromkeys(conditions))
 

@@ -2,6 +2,7 @@
 
 A message with flags often plays several roles, such as a pre-vote, a vote and a refusal. Each role becomes a fact type.
 A reply that omits a number of its request means little on its own, so it is also joined with that request.
+A grant of a lease matters only while it is current, so it is joined with the receiver whose round it carries.
 """
 
 from __future__ import annotations
@@ -12,11 +13,27 @@ from functools import lru_cache
 from itertools import product
 from math import prod
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
+from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, iter_atoms, list_effects
 from oneleader.modelcheck.proof.inference.relational.fact import WIDE, Fact, Form, comparison_sort, list_fact_types
-from oneleader.spec.protocol import Assign, Broadcast, Constant, Expression, Local, OnMessage, Protocol, Send
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_grants, list_timer_pairs, resets
+from oneleader.spec.protocol import (
+    Assert,
+    Assign,
+    Broadcast,
+    Compare,
+    Comparison,
+    Constant,
+    Expression,
+    IsArmed,
+    Local,
+    OnMessage,
+    Protocol,
+    Read,
+    Send,
+    TimerClock,
+)
 from oneleader.spec.traversal import walk_nodes
-from oneleader.spec.types import BoolType, EnumType, MapType, SetType
+from oneleader.spec.types import BOOL, BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10
 """The offset that gives a request other variables than any fact that is not joined."""
@@ -41,6 +58,8 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 derived.append(role)
                 if fact.declared_name in collected and send.trigger is not None:
                     derived += _join_with_request(role, requests[send.trigger.message], send)
+                if _list_granted_leases(protocol, send) and len(role.flags) == _count_flags(fact, send, tested):
+                    derived += _join_with_receiver(protocol, role, send, place)
     return tuple(dict.fromkeys((*facts, *derived)))
 
 
@@ -94,6 +113,69 @@ def _iter_roles(fact: Fact, send: Effect, fields: frozenset[Local]) -> Iterator[
     if prod(map(len, choices)) > MAX_ROLES_PER_SEND:
         choices = []
     return (replace(fact, flags=flags) for flags in product(*choices))
+
+
+def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
+    """Return the timers of a message's receiver that are outlasted by a timer that is reset with this send."""
+    return [
+        pair.lease
+        for pair in list_timer_pairs(protocol)
+        for grant in list_grants(protocol, pair.promise)
+        if grant.span == send.statement.span and protocol.message(grant.message).receiver == pair.lease.kind
+    ]
+
+
+def _count_flags(fact: Fact, send: Effect, tested: Sequence[frozenset[Local]]) -> int:
+    """Return the number of flags of the most specific roles of a send."""
+    return max(len(role.flags) for fields in tested for role in _iter_roles(fact, send, fields))
+
+
+def list_matched_fields(protocol: Protocol, message: str) -> list[tuple[int, str]]:
+    """Return each field of a message that its receiver tests for equality with a variable, by index and name."""
+    matched = []
+    for effect in list_effects(protocol):
+        if effect.trigger is not None and effect.trigger.message == message:
+            for atom in (atom for test in effect.tests for atom in iter_atoms(test)):
+                if isinstance(atom, Compare) and atom.comparison in (Comparison.EQUAL, Comparison.DIFFERENT):
+                    matched += [
+                        (effect.trigger.parameters.index(field), held.variable)
+                        for field, held in ((atom.left, atom.right), (atom.right, atom.left))
+                        if field in effect.trigger.parameters and isinstance(held, Read)
+                    ]
+    return list(dict.fromkeys(matched))
+
+
+def _join_with_receiver(protocol: Protocol, grant: Fact, send: Effect, place: int) -> list[Fact]:
+    """Join a grant with its receiver, on the fields that the receiver matches, while a timer of that round runs."""
+    processes = (fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET) if fact.form is Form.PROCESS)
+    receiver = next(fact for fact in processes if fact.bound[0].type == grant.bound[1].type)
+    variables = {column.variable: at for at, column in enumerate(receiver.columns) if isinstance(column, Read)}
+    matched = [
+        (grant.columns.index(grant.bound[2 + at]), variable)
+        for at, variable in list_matched_fields(protocol, grant.declared_name)
+        if grant.bound[2 + at] in grant.columns and variable in variables
+    ]
+    ties = ((1, 0), *((at, variables[variable]) for at, variable in matched))
+    others = [column for at, column in enumerate(receiver.columns) if all(at != tied for _, tied in ties)]
+    joined = replace(grant, columns=(*grant.columns, *others), request=receiver, ties=ties)
+    identifiers = {variable for _, variable in matched}
+    request = send.trigger.message if send.trigger is not None else None
+    starting = {
+        effect.handler
+        for effect in list_effects(protocol)
+        if effect.handler.kind == receiver.declared_name and not isinstance(effect.statement, Assert)
+        if (
+            effect.statement.variable in identifiers
+            if isinstance(effect.statement, Assign)
+            else effect.statement.message == request
+        )
+    }
+    running = [
+        joined.columns.index(IsArmed(receiver.bound[0], lease.timer))
+        for lease in _list_granted_leases(protocol, send)
+        if any(resets(protocol, handler, lease) for handler in starting)
+    ]
+    return [replace(joined, flags=(*joined.flags, (at, Constant(True, BOOL)))) for at in running] or [joined]
 
 
 def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:

@@ -17,13 +17,16 @@ from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, list_compared_clocks
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
+from oneleader.spec.clock_limits import NOT_ARMED
+from oneleader.spec.clocks import hidden_variables
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
 from oneleader.spec.order import process_in
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import substitute_self, walk_nodes
+from oneleader.spec.traversal import substitute_locals, substitute_self, walk_nodes
 from oneleader.spec.types import (
     NAT,
     BoolType,
@@ -42,6 +45,8 @@ from oneleader.spec.types import (
 
 WIDE, NARROW = "wide", "narrow"
 """The sorts of numbers: terms and ballots, which are ordered, and values, which are only compared for equality."""
+CLOCK = "clock"
+"""The sort of the ticks that a timer has run."""
 TABLE_NUMBER_LIMIT = 1 << 30
 """An exclusive upper bound on the numbers in a table."""
 NONE = -1
@@ -73,7 +78,8 @@ class Fact:
             receiver of a message or the owner of a set.
         columns: The values that clauses may compare, starting with the bound processes.
         flags: The columns that have a fixed value, by index. They restrict the type to some of the messages.
-        request: For a reply, the request that it is joined with. `columns` then ends with the request's other columns.
+        request: For a reply, the request that it is joined with, or the process that waits for it. `columns` then ends
+            with the other columns of that fact.
         ties: The pairs of a reply's column and a request's column, by index, that the join requires to be equal.
     """
 
@@ -94,17 +100,21 @@ class Fact:
     def is_map(self) -> bool:
         return self.form is Form.MEMBER and isinstance(self.columns[-1], ir.Entry)
 
+    @property
+    def is_current_grant(self) -> bool:
+        return self.request is not None and self.request.form is Form.PROCESS
+
     def select_rows(self, tables: Tables) -> Table:
         """Return the facts of this type, given the tables of the types that `list_fact_types` returns."""
         rows = tables[self.name]
+        if self.request is not None:
+            requests = self.request.select_rows(tables)
+            own, other = ([0, *(1 + tie[side] for tie in self.ties)] for side in (0, 1))
+            left, right = match_keys(hash_rows(rows[:, own]), hash_rows(requests[:, other]))
+            rows = np.concatenate((rows[left], np.delete(requests[right], other, axis=1)), axis=1)
         for at, constant in self.flags:
             rows = rows[rows[:, 1 + at] == encode_table_value(constant.value, constant.type)]
-        if self.request is None:
-            return rows
-        requests = self.request.select_rows(tables)
-        own, other = ([0, *(1 + tie[side] for tie in self.ties)] for side in (0, 1))
-        left, right = match_keys(hash_rows(rows[:, own]), hash_rows(requests[:, other]))
-        return np.concatenate((rows[left], np.delete(requests[right], other, axis=1)), axis=1)
+        return rows
 
     def quantified(self, quantifier: ir.Quantifier, body: ir.Expression) -> ir.Expression:
         """Quantify `body` over all facts of this type."""
@@ -112,6 +122,9 @@ class Fact:
         if self.request is None:
             return self._bind(quantifier, _restrict(quantifier, conditions, body))
         ties = [equality(self.request.columns[other], self.columns[own]) for own, other in self.ties]
+        if self.is_current_grant:  # The first tie states that it is the receiver.
+            joined = _restrict(quantifier, [*conditions, *ties[1:]], body)
+            return self._bind(quantifier, substitute_locals(joined, {self.request.bound[0]: self.bound[1]}))
         if (
             quantifier is ir.Quantifier.EXISTS
         ):  # Test the reply first, so that most replies need no search for a request.
@@ -192,6 +205,8 @@ def is_process(column: ir.Expression) -> bool:
 def comparison_sort(type_: Type) -> str | None:
     """Return the sort within which values of a type are compared, or None if clauses ignore the type."""
     match type_:
+        case ClockType():
+            return CLOCK
         case BoolType() | EnumType():
             return str(type_)
         case OptionType(EnumType() as inner):
@@ -207,6 +222,19 @@ def comparison_sort(type_: Type) -> str | None:
 
 
 @lru_cache(maxsize=16)
+def _list_column_variables(protocol: Protocol, kind: str) -> tuple[tuple[int, str, Type], ...]:
+    """Return the index, name and type of each variable of a process that clauses may compare."""
+    declared = protocol.kind(kind)
+    hidden = hidden_variables(declared) if protocol.clocks is not None else ()
+    clocks = {clock.variable: ClockType(NOT_ARMED, clock.top, clock) for clock in list_compared_clocks(protocol, kind)}
+    return tuple(
+        (at, variable.name, clocks.get(variable.name, variable.type))
+        for at, variable in enumerate(declared.variables)
+        if variable.name in clocks or (variable.name not in hidden and comparison_sort(variable.type))
+    )
+
+
+@lru_cache(maxsize=16)
 def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     """Return the fact types of a protocol. Each value of `place` gives separate variables."""
 
@@ -214,12 +242,8 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
         return tuple(ir.Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
 
     def iter_reads(process: ir.Local) -> Iterator[ir.Read]:
-        variables = protocol.kind(kind_of(process.type)).variables
-        return (
-            ir.Read(process, expression.name, expression.type)
-            for expression in variables
-            if comparison_sort(expression.type)
-        )
+        variables = _list_column_variables(protocol, kind_of(process.type))
+        return (ir.Read(process, name, type_) for _, name, type_ in variables)
 
     facts = []
     for kind in protocol.kinds:
@@ -258,25 +282,24 @@ def encode_table_value(value: Value, type_: Type) -> int:
 
 
 def build_tables(protocol: Protocol, samples: Sequence[Sample]) -> Tables:
+    indices = {kind.name: [at for at, _, _ in _list_column_variables(protocol, kind.name)] for kind in protocol.kinds}
     tables = {}
     for fact in list_fact_types(protocol):
         types = [column.type for column in fact.columns]
         rows = [
             (at, *map(encode_table_value, values, types))
             for at, sample in enumerate(samples)
-            for values in _iter_rows(protocol, fact, sample)
+            for values in _iter_rows(protocol, indices, fact, sample)
         ]
         tables[fact.name] = np.array(rows, dtype=np.int32).reshape(-1, 1 + len(types))
     return tables
 
 
-def _iter_rows(protocol: Protocol, fact: Fact, sample: Sample) -> Iterator[Sequence[Value]]:
+def _iter_rows(
+    protocol: Protocol, indices: Mapping[str, Sequence[int]], fact: Fact, sample: Sample
+) -> Iterator[Sequence[Value]]:
     def select_columns(kind: str, values: Sequence[Value]) -> list[Value]:
-        return [
-            value
-            for variable, value in zip(protocol.kind(kind).variables, values, strict=True)
-            if comparison_sort(variable.type)
-        ]
+        return [values[at] for at in indices[kind]]
 
     match fact.form:
         case Form.PROCESS:

@@ -28,8 +28,11 @@ from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter
 from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
+from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_backer_lemmas
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
+from oneleader.modelcheck.proof.inference.relational.round_lemmas import iter_round_lemmas, list_rounds
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models
 from oneleader.modelcheck.proof.inference.small_state import State
 from oneleader.modelcheck.proof.inference.small_world import Truths
@@ -37,7 +40,8 @@ from oneleader.modelcheck.proof.parallel import map_distributed
 from oneleader.modelcheck.semantics import model as semantics
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import MessageQuantification, Protocol, Quantifier
+from oneleader.spec.traversal import find_nodes
 
 MAX_CLAUSES_PER_FRAME = 4
 """The maximum number of clauses of one frame that are offered to exclude one CTI."""
@@ -64,6 +68,8 @@ class Effort:
 
 
 ELECTION_EFFORT = Effort({1: 20, 2: 200, 3: 1200, 4: 800, 5: 200}, 3, 12)
+ROUND_EFFORT = Effort({1: 40, 2: 1500, 3: 4000, 4: 1200, 5: 300}, 3, 12)
+"""The effort for specs that grant leases or confirm a leader in rounds, whose interesting states come late."""
 CONSENSUS_EFFORT = Effort({1: 50, 2: 500, 3: 2500, 4: 3000, 5: 1000}, 9, 30)
 """The effort for specs with Paxos-like acceptors, whose invariants relate several ballots."""
 
@@ -72,11 +78,12 @@ class FrameClauses(ClauseSource):
     """The clauses of a spec's frames, and its lemmas. Creating it samples states.
 
     Args:
-        settings: The setting for each size. It must be untimed, with a monotonic message set as its network.
+        settings: The setting for each size. Its network must be a monotonic message set.
         singletons: The kinds that have exactly one process.
         has_history: Whether clauses may mention past leaders.
         run: The run that provides the workers.
         max_literals: The length of the longest clause.
+        tolerates_loss: Omit lemmas that assert that a message is in flight, so that the rest hold on any network.
 
     Raises:
         UnprovableError: The spec has too many frames.
@@ -91,14 +98,18 @@ class FrameClauses(ClauseSource):
         has_history: bool,
         run: RunContext = DEFAULT_RUN,
         max_literals: int = MAX_LITERALS,
+        *,
+        tolerates_loss: bool = False,
     ) -> None:
         protocol, self._effort = settings[FIRST_SIZE].protocol, ELECTION_EFFORT
         self._protocol, self._max_literals = protocol, max_literals
         if lemmas.has_paxos_acceptors(protocol):
             self._effort, self.sizes = CONSENSUS_EFFORT, (*self.sizes, LARGER_SIZE)
+        elif list_timer_pairs(protocol) or list_rounds(protocol):
+            self._effort = ROUND_EFFORT
         self.templates = frames = [
             frame
-            for frame in build_frames(protocol)
+            for frame in build_frames(protocol, has_rounds=self._effort is ROUND_EFFORT)
             if has_history or all(fact.form is not Form.LED for fact in frame.facts)
         ]
         self._samples = _sample_states(settings, self._effort.steps_by_size, run)
@@ -106,6 +117,7 @@ class FrameClauses(ClauseSource):
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
         self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
+        self.lemmas = [item for item in self.lemmas if not (tolerates_loss and _needs_message(item))]
         self.sample_count = len(samples)
         self._minimal = {frame: MinimalClauses(frame) for frame in frames}
         for tracker in self._minimal.values():
@@ -205,6 +217,10 @@ def is_relational(protocol: Protocol) -> bool:
     return (protocol.leader is not None and counts_votes) or lemmas.has_paxos_acceptors(protocol)
 
 
+def _needs_message(lemma: lemmas.Lemma) -> bool:
+    return any(item.quantifier is Quantifier.EXISTS for item in find_nodes(lemma.expression, MessageQuantification))
+
+
 def _fits_in_tables(sample: Sample) -> bool:
     return all(abs(number) < TABLE_NUMBER_LIMIT for number in sample.numbers)
 
@@ -235,8 +251,9 @@ def _generate_lemmas(
     if lemmas.has_paxos_acceptors(protocol):
         unchecked, mined = _generate_consensus_lemmas(protocol, build_tables(protocol, busy))
     else:
-        inclusions = list(find_inclusions(protocol, tables))
+        inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort is ROUND_EFFORT))
         unchecked = [*iter_quorum_lemmas(protocol, inclusions), *iter_constant_lemmas(protocol)]
+        unchecked += iter_backer_lemmas(protocol) if list_timer_pairs(protocol) else iter_round_lemmas(protocol)
         mined = [inclusion.lemma for inclusion in inclusions]
     return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
 

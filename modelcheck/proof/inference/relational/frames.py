@@ -7,16 +7,19 @@ that, for all such facts, at least one of a few comparisons holds.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
-from functools import cached_property, reduce
+from dataclasses import dataclass, replace
+from functools import cached_property, partial, reduce
 from itertools import combinations, combinations_with_replacement, count, product
 
 import numpy as np
 
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
+from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.fact import (
+    CLOCK,
+    NARROW,
     WIDE,
     Fact,
     Form,
@@ -28,15 +31,18 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     is_process,
     match_keys,
 )
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, TimerPair, list_timer_pairs
+from oneleader.modelcheck.proof.inference.relational.number_families import are_related
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import find_compared_constants
 from oneleader.spec import protocol as ir
+from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.immutable import immutable
 from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import substitute_locals
-from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, OptionType, ProcessType, Type, is_number
+from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, NumberType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4
 ANY_ORDERING = LESS | EQUAL | GREATER
@@ -63,13 +69,15 @@ DEDUPLICATION_MIN_ROWS = 256
 class Literal:
     """A comparison of two values of a frame, given by index, that allows the orderings in the bit mask `orderings`.
 
-    A `plain` literal compares a value with a constant, or two processes with each other.
+    A `plain` literal compares a value with a constant, or two processes with each other. The `offset` is added to the
+    right of two clocks.
     """
 
     left: int
     right: int
     orderings: int
     plain: bool
+    offset: int = 0
 
 
 @dataclass(frozen=True, eq=False)
@@ -90,7 +98,7 @@ class Frame:
         return (*(column for fact in self.facts for column in fact.columns), *self.constants)
 
     @cached_property
-    def _arrays(self) -> tuple[Table, Table, Table, Table]:
+    def _arrays(self) -> tuple[Table, Table, Table, Table, Table]:
         def array(numbers: Iterator[int]) -> Table:
             return np.fromiter(numbers, dtype=np.int32)
 
@@ -99,18 +107,19 @@ class Frame:
             array(literal.left for literal in self.literals),
             array(literal.right for literal in self.literals),
             array(literal.orderings for literal in self.literals),
+            array(literal.offset for literal in self.literals),
         )
 
     def false_in(self, tables: Tables) -> Truths:
         """Return which literals are false, with one row for each choice of facts from the same state."""
-        constants, left, right, ways = self._arrays
+        constants, left, right, ways, offsets = self._arrays
         first, *others = (fact.select_rows(tables) for fact in self.facts)
         rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
             rows = rows[np.unique(hash_rows(rows), return_index=True)[1]]
         values = np.empty((len(rows), len(self.values)), dtype=np.int32)
         values[:, : rows.shape[1]], values[:, rows.shape[1] :] = rows, constants
-        ordering = 1 << (np.sign(values[:, left] - values[:, right]) + 1)
+        ordering = 1 << (np.sign(values[:, left] - values[:, right] - offsets) + 1)
         is_false: Truths = (ordering & ways) == 0
         return is_false
 
@@ -121,6 +130,11 @@ class Frame:
         ways = literal.orderings if holds else ANY_ORDERING - literal.orderings
         if right == ir.Constant(True, BOOL):
             return left if ways == EQUAL else ir.Not(left)
+        if isinstance(left, ir.Read) and isinstance(left.type, ClockType) and isinstance(right, ir.Constant):
+            is_armed = ir.IsArmed(left.process, left.type.clock.timer)
+            return ir.Not(is_armed) if ways == EQUAL else is_armed
+        if literal.offset:
+            right = ir.Arithmetic(ir.Operator.PLUS, right, ir.Constant(literal.offset, NAT), NumberType())
         if is_process(left):
             identities = count(COMPARED_PROCESS_IDENTITY - 2 * at, -1)
             return compare_processes(
@@ -174,11 +188,11 @@ def _rank_conclusion(literal: Literal) -> tuple[bool, bool]:
     return literal.orderings != LESS | GREATER and not literal.plain, not literal.plain
 
 
-def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
+def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame, ...]:
     """Return the frames of a protocol.
 
     There are frames for single facts and for pairs joined on a process. Unjoined pairs consist of a fact and a process,
-    or of two facts of the same type.
+    or of two facts of the same type. If the protocol `has_rounds`, only numbers of the same family are compared.
 
     Raises:
         UnprovableError: The protocol has too many fact types or possible clauses.
@@ -188,11 +202,12 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
         raise UnprovableError("this many types of messages")
     numbers = sorted({0, *find_compared_constants(protocol)})
     ordered = {ProcessType(kind.name) for kind in protocol.kinds if kind.ordered}
-    frames = [
-        _make_frame((fact,), None, numbers, ordered) for fact in first if fact.form is not Form.MEMBER or fact.is_map
-    ]
+    make_frame = partial(_make_frame, numbers=numbers, ordered=ordered, timers=list_timer_pairs(protocol))
+    frames = [make_frame((fact,), None) for fact in first if fact.form is not Form.MEMBER or fact.is_map]
     for later, earlier in combinations_with_replacement(range(len(first)), 2):
         first_fact, second_fact = first[earlier], second[later]
+        if is_ghost(first_fact.declared_name) and is_ghost(second_fact.declared_name):
+            continue  # Such a clause could not be stated without the ghost variables.
         joins: list[int | None] = []
         if first_fact.form is not Form.PROCESS and first_fact.bound[0].type == second_fact.bound[0].type:
             joins.append(0)
@@ -204,23 +219,43 @@ def build_frames(protocol: Protocol) -> tuple[Frame, ...]:
             joins.append(1)
         if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later):
             joins.append(None)
-        frames += [_make_frame((first_fact, second_fact), joined, numbers, ordered) for joined in joins]
+        frames += [make_frame((first_fact, second_fact), joined) for joined in joins]
+    if has_rounds:
+        frames = [_drop_unrelated_numbers(protocol, frame) for frame in frames]
     if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
         raise UnprovableError("this many variables and message fields")
     return tuple(frame for frame in frames if frame.literals)
 
 
+def _drop_unrelated_numbers(protocol: Protocol, frame: Frame) -> Frame:
+    columns = [(fact, column) for fact in frame.facts for column in fact.columns]
+
+    def is_unrelated(literal: Literal) -> bool:
+        is_numeric = not literal.plain and comparison_sort(frame.values[literal.left].type) in (WIDE, NARROW)
+        return is_numeric and not are_related(protocol, columns[literal.left], columns[literal.right])
+
+    return replace(frame, literals=tuple(literal for literal in frame.literals if not is_unrelated(literal)))
+
+
 def _make_frame(
-    facts: tuple[Fact, ...], joined: int | None, numbers: Sequence[int], ordered: Collection[Type]
+    facts: tuple[Fact, ...],
+    joined: int | None,
+    numbers: Sequence[int],
+    ordered: Collection[Type],
+    timers: Sequence[TimerPair],
 ) -> Frame:
     columns = [column for fact in facts for column in fact.columns]
     width = len(facts[0].columns)
     fixed = {place * width + at for place, fact in enumerate(facts) for at, _ in fact.flags}
+    if any(fact.is_current_grant for fact in facts):
+        ordered = ()
+        fixed |= {place * width + at for place, fact in enumerate(facts) for at in _list_irrelevant_columns(fact)}
     pairs = product(range(width), range(width, len(columns))) if len(facts) > 1 else combinations(range(width), 2)
     constants: dict[ir.Constant, int] = {}
     literals = []
     for at, column in enumerate(columns):
-        for constant in _list_constants(column, numbers) if at not in fixed else ():
+        is_implied = comparison_sort(column.type) == CLOCK and facts[at >= width].form is not Form.MEMBER  # by `armed`
+        for constant in _list_constants(column, numbers) if at not in fixed and not is_implied else ():
             place = len(columns) + constants.setdefault(constant, len(constants))
             literals += [Literal(at, place, ways, True) for ways in EQUALITY_MASKS]
     for left, right in pairs:
@@ -228,15 +263,36 @@ def _make_frame(
         are_stored = all(
             isinstance(columns[at], ir.Local | ir.Read | ir.Entry) and at not in fixed for at in (left, right)
         )
-        if are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
+        if CLOCK in (comparison_sort(item), comparison_sort(other)):
+            if facts[-1].form is Form.PROCESS:  # It is the grantor.
+                literals += _compare_clocks(columns, right, left, timers)
+                literals += _compare_clocks(columns, left, right, timers) if facts[0].form is Form.PROCESS else []
+        elif are_stored and comparison_sort(item) == comparison_sort(other) and (left, right) != (joined, width):
             is_plain = isinstance(item, ProcessType) and isinstance(other, ProcessType)
             every = COMPARISONS if comparison_sort(item) == WIDE or process_in(item) in ordered else EQUALITY_MASKS
             literals += [Literal(left, right, ways, is_plain) for ways in every]
     return Frame(facts, joined, tuple(constants), tuple(literals))
 
 
+def _list_irrelevant_columns(fact: Fact) -> list[int]:
+    """Return the columns of a current grant that describe whom its receiver supports. They only add false clauses."""
+    stored = (at for at, column in enumerate(fact.columns) if isinstance(column, ir.Read) and is_process(column))
+    return list(stored) if fact.is_current_grant else []
+
+
+def _compare_clocks(
+    columns: Sequence[ir.Expression], promise: int, lease: int, timers: Sequence[TimerPair]
+) -> list[Literal]:
+    """Return the literals that the clock in the column `promise` is not too far ahead of that in `lease`."""
+    clocks = [type_.clock for type_ in (columns[promise].type, columns[lease].type) if isinstance(type_, ClockType)]
+    offsets = (offset for pair in timers if [pair.promise, pair.lease] == clocks for offset in pair.offsets)
+    return [Literal(promise, lease, LESS | EQUAL, False, offset) for offset in offsets]
+
+
 def _list_constants(column: ir.Expression, numbers: Sequence[int]) -> list[ir.Constant]:
     type_ = column.type
+    if isinstance(type_, ClockType):
+        return [ir.Constant(NOT_ARMED, type_)]
     if isinstance(type_, BoolType):
         return [ir.Constant(True, type_)]
     if isinstance(type_, EnumType):

@@ -7,6 +7,7 @@ which types are worth relating. The sampled states determine which columns are e
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 from itertools import combinations
 
@@ -72,8 +73,12 @@ class Inclusion:
         return Lemma(make_universal_implication([self.subject], list(self.premises), exists), name, role)
 
 
-def find_inclusions(protocol: Protocol, tables: Tables) -> Iterator[Inclusion]:
-    """Yield the inclusion dependencies that hold in `tables` and that some handler could establish."""
+def find_inclusions(protocol: Protocol, tables: Tables, *, keeps_modes: bool = False) -> Iterator[Inclusion]:
+    """Yield the inclusion dependencies that hold in `tables` and that some handler could establish.
+
+    With `keeps_modes`, a dependency of a set is also yielded for each mode in which the set is filled. The samples may
+    lack the rare states in which the set is out of date.
+    """
     effects = list_effects(protocol)
     for subject in list_all_fact_types(protocol):
         for witness in list_all_fact_types(protocol, 1):
@@ -81,7 +86,11 @@ def find_inclusions(protocol: Protocol, tables: Tables) -> Iterator[Inclusion]:
                 continue
             causes = [effect for effect in effects if _may_establish(effect, subject, witness)]
             if causes:
-                yield from _InclusionSearch(subject, witness, causes, tables).iter_inclusions()
+                search = _InclusionSearch(subject, witness, causes, tables)
+                for inclusion in search.iter_inclusions():
+                    yield inclusion
+                    if keeps_modes and subject.form is Form.MEMBER:
+                        yield from search.iter_restrictions(inclusion)
 
 
 def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
@@ -115,6 +124,12 @@ class _InclusionSearch:
                 yield from (
                     inclusion for inclusion in results if not any(self._replaces(other, inclusion) for other in results)
                 )
+
+    def iter_restrictions(self, inclusion: Inclusion) -> Iterator[Inclusion]:
+        """Yield the dependency under each mode, unless it has one already."""
+        modes = [mode for mode, rows in self._iter_modes(self.rows[:, 1:]) if rows.any()]
+        if set(modes).isdisjoint(inclusion.premises):
+            yield from (replace(inclusion, premises=(mode, *inclusion.premises)) for mode in modes)
 
     def _list_first_columns(self) -> list[int]:
         """Return the subject's columns that may name the process behind the witness."""

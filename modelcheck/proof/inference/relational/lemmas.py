@@ -12,6 +12,7 @@ from functools import reduce
 from itertools import permutations, product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, disjoin_expressions, equality, is_narrow
+from oneleader.modelcheck.proof.inference.relational.data_flow import is_set_predicate
 from oneleader.modelcheck.proof.inference.relational.fact import (
     NONE,
     WIDE,
@@ -270,13 +271,8 @@ def has_paxos_acceptors(protocol: Protocol) -> bool:
 # Quorums -------------------------------------------------------------------------------------------------------------
 
 
-def _is_set_predicate(definition: ir.Definition) -> bool:
-    is_set = [isinstance(parameter.type, SetType) for parameter in definition.parameters]
-    return definition.kind is None and definition.body.type == BOOL and is_set == [True]
-
-
 def find_quorum_sets(protocol: Protocol) -> list[_QuorumSet]:
-    systems = {node.name for node in protocol.definitions if _is_set_predicate(node)}
+    systems = {node.name for node in protocol.definitions if is_set_predicate(node)}
     counts = []
     for call in walk_nodes(protocol.routines):
         if not isinstance(call, ir.Apply) or call.definition not in systems:

@@ -33,9 +33,8 @@ class MinimalClauses:
         sides = np.array([*(literal.left * 1000 + literal.right for literal in literals), -1])
         ways = np.array([*(literal.orderings for literal in literals), 0])
         self._alike = sides[:, None] == sides[None, :]
-        self._weaker, self._stronger = np.nonzero(self._alike & (ways[None, :] & ~ways[:, None] == 0))
-        differ = self._weaker != self._stronger
-        self._weaker, self._stronger = self._weaker[differ], self._stronger[differ]
+        is_stronger = (ways[None, :] & ~ways[:, None] == 0) & (ways[None, :] != ways[:, None])
+        self._weaker, self._stronger = np.nonzero(self._alike & is_stronger)
         self._clauses: Places | None = None
         self._learned: bytes | None = None
         self._pending: list[Tables] = []

@@ -1,0 +1,130 @@
+"""Find the pairs of timers that may implement a lease, from their durations and from the handlers that reset them.
+
+A grantor resets a *promise* timer when it replies, and the holder relies on the reply while its *lease* timer runs. The
+promise must outlast the lease, so the clause that a proof needs is `elapsed(promise) <= elapsed(lease) + offset`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import lru_cache
+from itertools import permutations
+
+from oneleader.spec import protocol as ir
+from oneleader.spec.immutable import immutable
+from oneleader.spec.protocol import Protocol, TimerClock
+from oneleader.spec.traversal import find_nodes, transform_tree, walk_with_callees
+from oneleader.spec.types import IntType
+
+
+@immutable
+class ClockType(IntType):
+    """The type of a timer's clock in a fact. Clocks are compared only as a `TimerPair` allows."""
+
+    clock: TimerClock
+
+
+@immutable
+class TimerPair:
+    """A timer that outlasts another, and the numbers of ticks by which it may have started earlier."""
+
+    promise: TimerClock
+    lease: TimerClock
+    offsets: tuple[int, ...]
+
+
+@lru_cache(maxsize=16)
+def list_timer_pairs(protocol: Protocol) -> tuple[TimerPair, ...]:
+    """Return the pairs of timers of a protocol with clock variables. The result is empty for any other protocol."""
+    clocks = [clock for clock in protocol.clocks.timers if _is_comparable(protocol, clock)] if protocol.clocks else []
+    return tuple(
+        TimerPair(promise, lease, _list_offsets(protocol, promise, lease, clocks))
+        for promise, lease in permutations(clocks, 2)
+        if promise.shortest > lease.longest and list_grants(protocol, promise) and _is_deadline(protocol, lease)
+    )
+
+
+def list_compared_clocks(protocol: Protocol, kind: str) -> list[TimerClock]:
+    """Return the clocks of a process type that belong to some pair."""
+    clocks = (clock for pair in list_timer_pairs(protocol) for clock in (pair.promise, pair.lease))
+    return [clock for clock in dict.fromkeys(clocks) if clock.kind == kind]
+
+
+def list_grants(protocol: Protocol, promise: TimerClock) -> list[ir.Send]:
+    """Return the sends to a single process that may run in the same step as a reset of a timer."""
+
+    def iter_sends(body: tuple[ir.Statement, ...], is_reset: bool) -> Iterator[ir.Send]:
+        for at, statement in enumerate(body):
+            is_granting = is_reset or resets(protocol, (*body[:at], *body[at + 1 :]), promise)
+            if isinstance(statement, ir.If):
+                yield from (send for arm in statement.arms for send in iter_sends(arm.body, is_granting))
+            elif isinstance(statement, ir.Call):
+                yield from iter_sends(protocol.procedure(statement.procedure).body, is_granting)
+            elif is_granting:
+                yield from find_nodes(statement, ir.Send)
+
+    return [send for item in protocol.handlers if item.kind == promise.kind for send in iter_sends(item.body, False)]
+
+
+def resets(protocol: Protocol, code: object, clock: TimerClock) -> bool:
+    """Return whether some code of the clock's process type, or a procedure that it calls, resets the timer."""
+    return any(isinstance(node, ir.Reset) and node.timer == clock.timer for node in walk_with_callees(protocol, code))
+
+
+def restore_elapsed(expression: ir.Expression) -> ir.Expression:
+    """Replace the reads of clock variables with `elapsed`, as a spec writes them."""
+
+    def restore(node: object) -> object:
+        if isinstance(node, ir.Read) and isinstance(node.type, ClockType):
+            return ir.ElapsedTicks(node.process, node.type.clock.timer, node.type)
+        return node
+
+    restored: ir.Expression = transform_tree(expression, restore)
+    return restored
+
+
+def _is_comparable(protocol: Protocol, clock: TimerClock) -> bool:
+    """Return whether the language lets a property compare a clock with another, which requires it to be bounded."""
+    assert protocol.clocks is not None
+    free = protocol.clocks.timing.free
+    sources = _list_sources(protocol, clock.kind, clock.timer)
+    is_unbounded = any(source in free or _list_sources(protocol, clock.kind, source) for source in sources)
+    return clock.timer not in free and protocol.clocks.pause(clock.kind) is None and not is_unbounded
+
+
+def _list_sources(protocol: Protocol, kind: str, timer: str) -> list[str]:
+    """Return the timers that a timer counts from."""
+    bodies = tuple(routine.body for routine in (protocol.written or protocol).routines if routine.kind == kind)
+    return [reset.since for reset in find_nodes(bodies, ir.Reset) if reset.timer == timer and reset.since is not None]
+
+
+def _list_timeout_bodies(protocol: Protocol, clock: TimerClock) -> tuple[tuple[ir.Statement, ...], ...]:
+    event = ir.OnTimeout(clock.timer)
+    return tuple(item.body for item in protocol.handlers if (item.kind, item.event) == (clock.kind, event))
+
+
+def _is_deadline(protocol: Protocol, clock: TimerClock) -> bool:
+    """Return whether the expiry of a timer can end something, which is not the case if it only paces messages."""
+    written = protocol.written or protocol
+    own = {clock.timer, clock.variable}
+    for node in walk_with_callees(written, _list_timeout_bodies(written, clock)):
+        if isinstance(node, ir.Assign) or (isinstance(node, ir.Reset | ir.Stop) and node.timer not in own):
+            return True
+    mentioned = walk_with_callees(written, written.properties)
+    if any(isinstance(node, ir.IsArmed | ir.ElapsedTicks) and node.timer == clock.timer for node in mentioned):
+        return True
+    return any(reset.since == clock.timer for reset in find_nodes(written.routines, ir.Reset))
+
+
+def _list_offsets(
+    protocol: Protocol, promise: TimerClock, lease: TimerClock, clocks: list[TimerClock]
+) -> tuple[int, ...]:
+    """Return the offsets for a lease that starts with the request, follows another timer, or precedes one.
+
+    With the largest offset, the promise has just one more tick left than the lease.
+    """
+    slack = promise.shortest - lease.longest - 1
+    others = [clock for clock in clocks if clock.kind == lease.kind and clock not in (promise, lease)]
+    following = [clock for clock in others if resets(protocol, _list_timeout_bodies(protocol, lease), clock)]
+    offsets = {0, slack, *(clock.longest for clock in others), *(slack - clock.longest for clock in following)}
+    return tuple(sorted(offset for offset in offsets if 0 <= offset <= slack))

@@ -1,0 +1,138 @@
+"""Generate candidate lemmas for a leader that confirms its role with a numbered round of messages, as in a read index.
+
+A round that starts after a later election must fail. The lemmas state that a quorum has reached a term, and that a
+quorum has moved on without answering the current round.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations, product
+
+from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages, list_matched_fields
+from oneleader.modelcheck.proof.inference.relational.fact import (
+    WIDE,
+    Fact,
+    Form,
+    comparison_sort,
+    everyone,
+    has_value,
+    list_fact_types,
+)
+from oneleader.modelcheck.proof.inference.relational.inclusions import list_mode_values
+from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.relational.number_families import are_related
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import contains_node, find_reads, list_free_locals, substitute_self
+from oneleader.spec.types import BOOL, BoolType, ProcessType, SetType
+
+
+def list_rounds(protocol: Protocol) -> list[tuple[str, ir.Apply]]:
+    """Return each reply that confirms a leader in a numbered round, with a test of whether a quorum has replied."""
+    leader = protocol.leader
+    has_own_claims = any(claim.kind in (*ir.IN_EVERY_STATE, ir.PropertyKind.STEP) for claim in protocol.properties)
+    has_own_claims |= contains_node(protocol.routines, ir.Assert)
+    if leader is None or not isinstance(leader.token, ir.Read) or not has_own_claims:
+        return []
+    roles = {name for _, name in find_reads(protocol, leader.condition)}
+    tests = [
+        test
+        for test in list_quorum_tests(protocol, (protocol.routines, protocol.properties))
+        if test.arguments[0].type == SetType(ProcessType(leader.kind)) and not list_free_locals(test)
+    ]
+    rounds = []
+    for reply in list_collected_messages(protocol):
+        effects = [item for item in list_effects(protocol) if item.trigger and item.trigger.message == reply]
+        assignments = [
+            (item.statement.variable, item.tests) for item in effects if isinstance(item.statement, ir.Assign)
+        ]
+        elects = any(name in roles and list_quorum_tests(protocol, guards) for name, guards in assignments)
+        is_numbered = any(name != leader.token.variable for _, name in list_matched_fields(protocol, reply))
+        if is_numbered and not elects:
+            filled = {(leader.kind, name) for name, _ in assignments}
+            rounds += [(reply, test) for test in tests if filled & find_reads(protocol, test)]
+    return rounds
+
+
+def iter_round_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield the lemmas about each round of a protocol."""
+    for reply, test in list_rounds(protocol):
+        assert protocol.leader is not None and isinstance(protocol.leader.token, ir.Read)
+        yield from _Round(protocol, protocol.leader.token, reply, test).iter_lemmas()
+
+
+class _Round:
+    """A round whose `reply` messages are counted by a quorum `test`."""
+
+    def __init__(self, protocol: Protocol, term: ir.Read, reply: str, test: ir.Apply) -> None:
+        self._protocol, self._term, self._reply, self._test = protocol, term, reply, test
+        facts = list_fact_types(protocol)
+        self._owner = next(
+            fact for fact in facts if fact.form is Form.PROCESS and fact.bound[0].type == term.process.type
+        )
+        self._member = ir.Local(UNBOUND_IDENTITY, "m", term.process.type)
+
+    def iter_lemmas(self) -> Iterator[Lemma]:
+        owner, name = self._owner, self._term.variable
+        own, theirs = (substitute_self(self._term, process) for process in (owner.bound[0], self._member))
+        for fact in list_fact_types(self._protocol):
+            for number in self._list_terms(fact) if fact.form is not Form.MEMBER else ():
+                reached: list[ir.Expression] = [ir.Compare(ir.Comparison.GREATER_EQUAL, theirs, number)]
+                what = fact.declared_name or "leader"
+                yield self._make_lemma(
+                    fact, [], reached, f"{what} {name} is reached", f"a quorum has reached this {name}"
+                )
+        is_ahead = ir.Compare(ir.Comparison.GREATER, theirs, own)
+        flags = [
+            has_value(column, list_mode_values(column)[0])
+            for column in owner.columns
+            if isinstance(column, ir.Read) and isinstance(column.type, BoolType)
+        ]
+        signs = [
+            *flags,
+            *(ir.Compare(ir.Comparison.GREATER, number, own) for number in self._list_terms(owner) if number != own),
+        ]
+        modes = [
+            has_value(column, value)
+            for column in owner.columns
+            if isinstance(column, ir.Read)
+            for value in list_mode_values(column)
+        ]
+        for sign in signs:
+            yield self._make_lemma(owner, [sign], [is_ahead], f"{name} is superseded", f"a quorum has a later {name}")
+        is_lost = [is_ahead, *self._list_silence_conditions()]
+        role = f"a quorum has a later {name} and has not answered the current round"
+        pairs = (pair for pair in product(modes, signs) if pair[0] != pair[1])
+        for premises in dict.fromkeys(map(frozenset, (*combinations(signs, 1), *pairs))):
+            ordered = [item for item in dict.fromkeys((*modes, *signs)) if item in premises]
+            yield self._make_lemma(owner, ordered, is_lost, "round is lost", role)
+
+    def _list_silence_conditions(self) -> list[ir.Expression]:
+        """Return the conditions that a process has not been counted, and has no current reply in flight."""
+        owner, protocol = self._owner.bound[0], self._protocol
+        reply = next(
+            fact for fact in list_fact_types(protocol, 1) if fact.name == f"{Form.MESSAGE.value}/{self._reply}"
+        )
+        kind = protocol.kind(self._owner.declared_name)
+        current = [equality(reply.bound[0], self._member), equality(reply.bound[1], owner)]
+        current += [
+            equality(reply.bound[2 + at], ir.Read(owner, variable, kind.variable(variable).type))
+            for at, variable in list_matched_fields(protocol, self._reply)
+        ]
+        is_counted = ir.Member(self._member, substitute_self(self._test.arguments[0], owner))
+        return [ir.Not(is_counted), reply.quantified(ir.Quantifier.FORALL, ir.Not(conjoin_expressions(current)))]
+
+    def _make_lemma(
+        self, subject: Fact, premises: list[ir.Expression], conditions: list[ir.Expression], name: str, role: str
+    ) -> Lemma:
+        domain = everyone(self._member)
+        members = ir.Comprehension(self._member, domain, conjoin_expressions(conditions), domain.type)
+        is_quorum = ir.Apply(self._test.definition, None, (members,), BOOL)
+        return Lemma(make_universal_implication([subject], premises, is_quorum), name, role, is_deep=True)
+
+    def _list_terms(self, fact: Fact) -> list[ir.Expression]:
+        numbers = (column for column in fact.columns if comparison_sort(column.type) == WIDE)
+        return [number for number in numbers if are_related(self._protocol, (fact, number), (self._owner, self._term))]

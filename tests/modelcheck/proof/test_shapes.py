@@ -1,0 +1,135 @@
+"""Leases, rounds of confirmation and leadership transfer are proved without hints, unless they are broken."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof.attempts import make_setting
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.frames import build_frames
+from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
+from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
+from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.scope import resolve_assumptions
+from oneleader.modelcheck.proof.searches import plan_searches
+from oneleader.spec.protocol import FaultKind
+from oneleader.spec.show import show
+
+SHAPES = Path(__file__).with_name("shapes")
+PATIENT = ProofOptions((3, None), seconds=120.0, search_seconds=3600.0)
+BROKEN = {
+    "paxos_lease": ("theirs: 2 s", "theirs: 1 s"),
+    "quorum_lease": ("bound: bool = true", "bound: bool = false"),
+    "late_lease": ("expiry: 7 s", "expiry: 6 s"),
+    "lock_server": ("ready: bool = false", "ready: bool = true"),
+    "read_lease": ("on start:\n    promised := true", "on start:\n    promised := false"),
+    "renewed_lease": ("reset lease since probe", "reset lease"),
+    "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
+    "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
+}
+"""For each spec, an edit that makes it unsafe."""
+
+
+def load(name, *edits):
+    text = (SHAPES / f"{name}.elect").read_text(encoding="utf-8")
+    for old, new in edits:
+        assert text.count(old) == 1
+        text = text.replace(old, new)
+    return api.parse(text)
+
+
+def add_clocks(protocol, *without):
+    return make_setting(protocol, 3, replace(resolve_assumptions(protocol), without=frozenset(without))).protocol
+
+
+def list_pairs(protocol, *without):
+    pairs = list_timer_pairs(add_clocks(protocol, *without))
+    return {(pair.promise.timer, pair.lease.timer): pair.offsets for pair in pairs}
+
+
+def test_promise_is_paired_with_each_shorter_deadline():
+    pairs = list_pairs(load("late_lease"))
+    assert set(pairs) == {("expiry", "patience"), ("expiry", "lease"), ("expiry", "shutdown")}
+    assert 2 in pairs["expiry", "lease"], "the lease may start a whole `patience` after the grant"
+    assert max(pairs["expiry", "shutdown"]) == 5
+
+
+def test_timers_of_equal_duration_are_not_a_pair():
+    assert not list_pairs(load("paxos_lease", BROKEN["paxos_lease"]))
+
+
+def test_clocks_of_a_process_that_may_pause_are_not_compared():
+    assert not list_pairs(load("lock_server"))
+    assert set(list_pairs(load("lock_server"), FaultKind.PAUSE)) == {("expiry", "asked"), ("expiry", "deadline")}
+
+
+def test_only_a_positive_answer_to_the_running_request_is_a_current_grant():
+    facts = list_all_fact_types(add_clocks(load("lock_server"), FaultKind.PAUSE))
+    (grant,) = (fact for fact in facts if fact.is_current_grant)
+    assert [(show(grant.columns[at]), value.value) for at, value in grant.flags] == [
+        ("granted", True),
+        ("p.armed(asked)", True),
+    ]
+
+
+@pytest.mark.parametrize(("name", "count"), [("quorum_lease", 1), ("paxos_lease", 0)])
+def test_backers_are_recorded_only_if_a_quorum_starts_a_timer(name, count):
+    protocol = add_clocks(load(name))
+    assert len(add_backers(protocol).kinds[0].variables) == len(protocol.kinds[0].variables) + count
+
+
+def test_round_is_recognized_but_an_election_is_not():
+    assert [reply for reply, _ in list_rounds(load("read_index"))] == ["confirmed"]
+    assert not list_rounds(api.load("production"))
+
+
+def test_terms_are_not_compared_with_round_numbers():
+    frames = build_frames(load("read_index"), has_rounds=True)
+    compared = {
+        frozenset(show(frame.values[at]).rpartition(".")[2] for at in (literal.left, literal.right))
+        for frame in frames
+        for literal in frame.literals
+    }
+    assert {"term", "token"} in compared
+    assert {"context"} in compared
+    assert {"term", "context"} not in compared
+
+
+def test_lease_gets_no_slow_search():
+    protocol = load("paxos_lease")
+    assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None, 0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", BROKEN)
+def test_shape_is_proved_without_hints(name):
+    assert prove(load(name), PATIENT).proved
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(3)
+@pytest.mark.parametrize("name", BROKEN)
+def test_broken_shape_is_not_proved(name, monkeypatch):
+    monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
+    proof = prove(load(name, BROKEN[name]), replace(PATIENT, sizes=(3,), seconds=2.0, search_seconds=60.0))
+    assert not proof.proved
+
+
+@pytest.mark.slow
+def test_inferred_lease_invariant_proves_the_spec_without_a_search():
+    protocol = load("quorum_lease")
+    clauses = format_clauses(prove(protocol, replace(PATIENT, sizes=(3,))).inferred)
+    assert prove(api.parse(protocol.source.text + clauses), replace(PATIENT, sizes=(3,), search=False)).proved
+
+
+@pytest.mark.slow
+def test_lease_without_a_delay_is_proved_on_the_weakest_network():
+    proof = prove(load("paxos_lease", ("faults:", "network: loss\nfaults:")), PATIENT)
+    assert proof.proved
+    assert proof.network == WEAKEST_NETWORK
