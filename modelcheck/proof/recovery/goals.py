@@ -40,7 +40,11 @@ def prove_goal(
             setting, invariant = instantiate(None)
             (side,) = list_sides(setting, goal)
             strategy = Strategy(proofs[TEMPLATE_SIZE].strategies[0].schedules)
-            if z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT:
+            shallow = RecoveryObligation(setting, invariant, goal, side).write(strategy, is_shallow=True)
+            if (
+                z3_values(shallow, seconds, run)[0] == UNSAT
+                or z3_values(_write_query(setting, tuple(invariant), goal, side, strategy), seconds, run)[0] == UNSAT
+            ):
                 proofs[None] = RecoveryProof(goal, None, (strategy,))
     return [proofs[size] for size in sizes if size in proofs]
 

@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.recovery.rounds import Predicate
 
 
 def ground(
-    kind: str, facts: Sequence[logic.Term], failures: Sequence[logic.Term], known_quorum: Predicate | None
+    kind: str, facts: Sequence[logic.Term], failures: Sequence[logic.Term], known_quorum: Predicate | None, *, is_shallow: bool = False
 ) -> list[logic.Term]:
     """Return quantifier-free consequences of some formulas.
 
@@ -28,8 +28,10 @@ def ground(
         facts: The formulas about the state before the schedule.
         failures: The formulas that say that each schedule fails.
         known_quorum: A set that is assumed to be a majority, if there is one.
+        is_shallow: Whether to omit the instances and the non-members of subformulas that mention a witness. The result is
+            then a subset of the full one, up to the names of constants. It is several times smaller, and often enough.
     """
-    grounder = _Grounder(kind, known_quorum)
+    grounder = _Grounder(kind, known_quorum, is_shallow)
     seen: set[logic.Term] = set()
     parts = (part for formula in (*facts, *failures) for part in logic.subterms(formula, seen))
     processes = [
@@ -47,7 +49,8 @@ def ground(
 
 
 class _Grounder:
-    def __init__(self, kind: str, known_quorum: Predicate | None) -> None:
+    def __init__(self, kind: str, known_quorum: Predicate | None, is_shallow: bool) -> None:
+        self.is_shallow = is_shallow
         self.kind = kind
         self.sort = process_sort(kind)
         self.known_quorum = known_quorum
@@ -59,6 +62,7 @@ class _Grounder:
         self._results: dict[logic.Term, logic.Term] = {}
         self._quorum_tests: dict[logic.Term, logic.Term] = {}
         self._numbers = count()
+        self._has_witness: dict[logic.Term, bool] = {}
 
     def abstract(self, term: logic.Term) -> logic.Term:
         """Replace each outermost quantifier with a Boolean constant, and record what is known about it."""
@@ -71,7 +75,14 @@ class _Grounder:
 
     def _new_constant(self, sort: str, category: list[logic.Term]) -> logic.Term:
         category.append(logic.apply(f"witness/{next(self._numbers)}", sort))
+        self._has_witness[category[-1]] = True
         return category[-1]
+
+    def _is_omitted(self, term: logic.Term) -> bool:
+        """Return whether the grounding is shallow and `term` mentions a witness."""
+        if self.is_shallow and term not in self._has_witness:
+            self._has_witness[term] = any(map(self._is_omitted, term.arguments))
+        return self.is_shallow and self._has_witness[term]
 
     def _abstract_quantifier(self, term: logic.Term) -> logic.Term:
         name = logic.apply(f"quantifier/{next(self._numbers)}", logic.BOOL)
@@ -93,7 +104,7 @@ class _Grounder:
         self.constraints.append(
             logic.disjunction((holds, logic.negation(self.abstract(logic.substitute(body, witnesses)))))
         )
-        if len(variables) == 1:
+        if len(variables) == 1 and not self._is_omitted(term):
             self.universals.append((holds, variables[0], body))
         return name
 
@@ -121,7 +132,7 @@ class _Grounder:
         first, second = (self._new_constant(self.sort, self.members) for _ in range(2))
         two_members = logic.conjunction((contains(first), contains(second), logic.negation(logic.equal(first, second))))
         self.constraints.append(logic.implication(is_quorum, two_members))
-        if self.known_quorum is not None:
+        if self.known_quorum is not None and not self._is_omitted(in_set):
             missing = self._new_constant(self.sort, self.non_members)
             lacks_member = logic.conjunction((self.known_quorum(missing), logic.negation(contains(missing))))
             self.constraints.append(logic.choice(is_quorum, self.known_quorum(first), lacks_member))

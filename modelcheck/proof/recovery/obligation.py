@@ -132,10 +132,10 @@ class RecoveryObligation:
         self._successes: dict[tuple[Schedule, logic.Term], logic.Term] = {}
         self._facts = list(self._encode_facts(setting, invariant))
 
-    def write(self, strategy: Strategy, values: Sequence[logic.Term] = ()) -> str:
+    def write(self, strategy: Strategy, values: Sequence[logic.Term] = (), *, is_shallow: bool = False) -> str:
         """Return an SMT-LIB query that is unsatisfiable only if the strategy succeeds from every state.
 
-        The query also asks for `values` in a counterexample.
+        The query also asks for `values` in a counterexample. See `ground` for `is_shallow`.
 
         Raises:
             UnprovableError: The strategy or the formulas are not supported.
@@ -159,7 +159,7 @@ class RecoveryObligation:
             if (token := self._token(coordinators[0])).sort == logic.NUMBER:
                 facts.append(logic.at_most(logic.number(0), token))
             failures += self.rounds.definitions
-            formulas = ground(self._kind.name, facts, failures, None if is_alone else self._survives)
+            formulas = ground(self._kind.name, facts, failures, None if is_alone else self._survives, is_shallow=is_shallow)
         else:
             formulas = facts + failures
         title = [f"{self.goal}: one of these schedules reaches the goal from every state"]
