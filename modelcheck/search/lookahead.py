@@ -56,13 +56,14 @@ def _plan_builds(
         if other is not model and steps >= LONG_SAFETY_STEPS:
             yield partial(precompile_search, other, choice)
         elif other.sizes != model.sizes:
-            yield partial(_precompile_size, other, choice)
+            yield partial(precompile_size, other, choice)
         for claim in liveness_properties(other):
             if claim.kind is PropertyKind.LEADS_TO and steps >= LONG_LIVENESS_STEPS:
                 yield partial(precompile_leads_to, other, claim, choice.reductions)
 
 
-def _precompile_size(model: Model, choice: Choice, run: RunContext) -> None:
+def precompile_size(model: Model, choice: Choice, run: RunContext) -> None:
+    """Start compiling the library that all models of this size share."""
     # The other reductions are run-time parameters, so their analyses can wait.
     precompile_shared(emit(model, compute_reductions(model, choice.reductions & {SYMMETRY})).program, run)
 

@@ -18,6 +18,7 @@ from oneleader.api.errors import InputError, public, require_child_processes, re
 from oneleader.api.generating import build_package
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
+from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.verdict import Answer
 from oneleader.modelcheck.semantics.initial_states import Beginning
@@ -34,6 +35,7 @@ from oneleader.tools.compare.summary import format_conclusion, format_placement,
 from oneleader.tools.compare.trials import Plan
 from oneleader.tools.compare.zones import Layout
 from oneleader.tools.given import GivenValuesError, choose_given_values, convert_for_nodes
+from oneleader.tools.tune.compiled_cluster import precompile_simulator
 from oneleader.tools.tune.distributions import DistributionError, parse_distribution
 from oneleader.tools.tune.distributions import read_round_trips as measured_times
 from oneleader.tools.tune.world import World, choose_default_lease
@@ -178,14 +180,15 @@ def compare(
         _within(protocol, row), availability, world, durations, Plan(trials, seed), samples, values
     )
     request = Request(protocol, nodes, row, assumptions, layouts, seconds, memory_bytes, prove, cluster, checkpoints)
-    run = replace(context, jobs=jobs or context.jobs, report=progress)
-    files = build_package(protocol, PACKAGE, "oneleader.runtime").files
 
     def report_tolerance(partial: Comparison) -> None:
         on_tolerance(_join_lines(format_tolerance(partial)))
 
     try:
-        return CompareResult(run_comparison(request, files, run, report_tolerance))
+        with allow_precompilation(replace(context, jobs=jobs or context.jobs, report=progress)) as run:
+            precompile_simulator(run)
+            files = build_package(protocol, PACKAGE, "oneleader.runtime").files
+            return CompareResult(run_comparison(request, files, run, report_tolerance))
     except EngineUnavailableError as problem:
         raise InputError(str(problem)) from None
 

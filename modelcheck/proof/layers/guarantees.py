@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
 from enum import Enum
 from functools import lru_cache, reduce
 
@@ -29,7 +30,7 @@ from oneleader.modelcheck.proof.layers.spec_obligations import (
 from oneleader.modelcheck.proof.layers.spec_step import NodeState, SpecStep
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.size_problem import ObligationFile
-from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, z3_answers
+from oneleader.modelcheck.proof.solvers import UNSAT, SolverResponse, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
@@ -136,14 +137,20 @@ def _find_unproved(files: Sequence[ObligationFile], build_samples: Callable[[], 
     """Return the first goal that is not proved, or an empty string. The speed of the machine does not affect it."""
     with open_z3_pool() as pool:
 
-        def list_failures(file: ObligationFile, seconds: float) -> list[tuple[str, str]]:
-            answers = [answer for answer, _ in pool.call(z3_answers, file.text, seconds, True)]
-            answers += ["no answer"] * (len(file.goals) - len(answers))
-            return [(goal, answer) for goal, answer in zip(file.goals, answers, strict=True) if answer != UNSAT]
+        def submit(file: ObligationFile, seconds: float) -> Future[list[SolverResponse]]:
+            return pool.executor.submit(z3_answers, file.text, seconds, True)
 
-        first = next((index for index, file in enumerate(files) if list_failures(file, QUICK_SECONDS)), None)
+        def list_failures(file: ObligationFile, future: Future[list[SolverResponse]]) -> list[str]:
+            answers = [answer for answer, _ in pool.run.wait(future)]
+            answers += ["no answer"] * (len(file.goals) - len(answers))
+            return [goal for goal, answer in zip(file.goals, answers, strict=True) if answer != UNSAT]
+
+        futures = [submit(file, QUICK_SECONDS) for file in files]
+        first = next((index for index, file in enumerate(files) if list_failures(file, futures[index])), None)
+        for future in futures:
+            future.cancel()
         for file in () if first is None else (*build_samples(), *files[first:]):
-            for goal, _ in list_failures(file, SECONDS):
+            for goal in list_failures(file, submit(file, SECONDS)):
                 return goal
     return ""
 

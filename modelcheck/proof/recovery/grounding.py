@@ -19,7 +19,12 @@ from oneleader.modelcheck.proof.recovery.rounds import Predicate
 
 
 def ground(
-    kind: str, facts: Sequence[logic.Term], failures: Sequence[logic.Term], known_quorum: Predicate | None, *, is_shallow: bool = False
+    kind: str,
+    facts: Sequence[logic.Term],
+    failures: Sequence[logic.Term],
+    known_quorum: Predicate | None,
+    *,
+    is_shallow: bool = False,
 ) -> list[logic.Term]:
     """Return quantifier-free consequences of some formulas.
 
@@ -28,8 +33,8 @@ def ground(
         facts: The formulas about the state before the schedule.
         failures: The formulas that say that each schedule fails.
         known_quorum: A set that is assumed to be a majority, if there is one.
-        is_shallow: Whether to omit the instances and the non-members of subformulas that mention a witness. The result is
-            then a subset of the full one, up to the names of constants. It is several times smaller, and often enough.
+        is_shallow: Whether to omit the instances and the non-members of subformulas that mention a witness. The
+            result is a subset of the full one, up to the names of constants. It is a third as large, and often enough.
     """
     grounder = _Grounder(kind, known_quorum, is_shallow)
     seen: set[logic.Term] = set()

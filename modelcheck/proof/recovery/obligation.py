@@ -159,7 +159,9 @@ class RecoveryObligation:
             if (token := self._token(coordinators[0])).sort == logic.NUMBER:
                 facts.append(logic.at_most(logic.number(0), token))
             failures += self.rounds.definitions
-            formulas = ground(self._kind.name, facts, failures, None if is_alone else self._survives, is_shallow=is_shallow)
+            formulas = ground(
+                self._kind.name, facts, failures, None if is_alone else self._survives, is_shallow=is_shallow
+            )
         else:
             formulas = facts + failures
         title = [f"{self.goal}: one of these schedules reaches the goal from every state"]

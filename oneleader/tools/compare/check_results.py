@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 
 from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.native.build import UNOPTIMISED, CompilerNotFoundError
+from oneleader.modelcheck.native.precompile import can_start_build
+from oneleader.modelcheck.native.state_layout import UnsupportedModelError
 from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.lookahead import precompile_size
 from oneleader.modelcheck.search.models import build_models
 from oneleader.modelcheck.search.verdict import Answer
+from oneleader.modelcheck.semantics.model import Model
+from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Check, Protocol, Row
 
@@ -31,6 +39,20 @@ class CheckSummary:
     seconds: float
 
 
+def _build_models(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> list[Model]:
+    return build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options)
+
+
+def precompile_check(protocol: Protocol, row: Row, sizes: tuple[int, ...], run: RunContext) -> None:
+    """Start compiling for `check_size`, which reports any problem. Most searches are too short to repay optimizing."""
+    options = Options()
+    with suppress(SpecError, CompilerNotFoundError, UnsupportedModelError):
+        if can_start_build(run):
+            precompile_size(
+                _build_models(protocol, row, sizes, options)[0], options.choice, run.limit_optimization(UNOPTIMISED)
+            )
+
+
 def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Options) -> CheckSummary:
     """Check every model of one size and return the most severe result.
 
@@ -43,7 +65,7 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
     options = replace(options, choice=replace(options.choice, reduced_after=None))
     # Each assignment of constants has its own model, as do properties that exclude some faults.
     explorations = []
-    for model in build_models(protocol, Check("compare", (replace(row, sizes=(sizes,)),)), options):
+    for model in _build_models(protocol, row, sizes, options):
         explorations.append(explore(model, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break

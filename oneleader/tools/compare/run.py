@@ -20,7 +20,7 @@ from oneleader.modelcheck.search.verdict import Answer
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol, Row
-from oneleader.tools.compare.check_results import check_size
+from oneleader.tools.compare.check_results import check_size, precompile_check
 from oneleader.tools.compare.proofs import Proofs, prove_sizes
 from oneleader.tools.compare.result import Assumptions, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.sizes import analyze_size, sizes_of
@@ -96,6 +96,8 @@ def run_comparison(
             )
             for layout in request.layouts
         ]
+        for size in nodes:  # The compilers then run during the proofs.
+            precompile_check(protocol, row, sizes_of(protocol, size), run)
 
         @cache
         def collect_trials(size: int) -> SimulationResult:

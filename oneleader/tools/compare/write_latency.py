@@ -14,7 +14,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import is_quorum
 from oneleader.spec.immutable import immutable
 from oneleader.tools.compare.quorums import iter_leader_contributions, quorum_kind
-from oneleader.tools.tune.distributions import Distribution, draw
+from oneleader.tools.tune.distributions import Distribution
 from oneleader.tools.tune.estimates import Estimate, estimate_mean, estimate_quantile
 
 
@@ -52,22 +52,27 @@ def sample_writes(
         if leader_numbers is None
         else [frozenset({n}) for n in leader_numbers]
     )
+    followers = {
+        leader: [
+            (number, sum(distance(own, number) for own in leader))
+            for number in range(model.size(kind))
+            if number not in leader
+        ]
+        for leader in candidates
+    }
+    uniform, to_delay, to_store = random.random, delay.quantile, store.quantile
     times = []
     for _ in range(samples):
         leader = random.choice(candidates)
-        others = [number for number in range(model.size(kind)) if number not in leader]
-        disk_latency = draw(store, random)
-        replies = sorted(
-            (_sample_round_trip(delay, store, random) + sum(distance(own, number) for own in leader), number)
-            for number in others
-        )
+        disk_latency = to_store(uniform())
+        replies = [
+            (to_delay(uniform()) + to_store(uniform()) + to_delay(uniform()) + extra, number)
+            for number, extra in followers[leader]
+        ]
+        replies.sort()
         times.append(max(disk_latency, _time_to_quorum(model, kind, leader, replies, memo)))
     times.sort()
     return Writes(estimate_mean(times), estimate_quantile(times, 0.99), len(times))
-
-
-def _sample_round_trip(delay: Distribution, store: Distribution, random: Random) -> float:
-    return draw(delay, random) + draw(store, random) + draw(delay, random)
 
 
 def _time_to_quorum(

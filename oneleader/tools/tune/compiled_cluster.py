@@ -6,6 +6,7 @@ import ctypes
 import weakref
 from array import array
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from ctypes import POINTER, c_double, c_int, c_int64, c_void_p
 from dataclasses import replace
 from itertools import count
@@ -14,7 +15,15 @@ from random import Random
 from typing import Any
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.native.build import QUICKLY_COMPILED, CompilationError, CompilerNotFoundError, build, load
+from oneleader.modelcheck.native.build import (
+    QUICKLY_COMPILED,
+    CompilationError,
+    CompilerNotFoundError,
+    Target,
+    clamp_level,
+    load,
+)
+from oneleader.modelcheck.native.precompile import finish_build, start_build
 from oneleader.runtime.confirmation import MAX_SENT_MESSAGES
 from oneleader.runtime.fast_failover import PREVOTE_STAGGER_FRACTION, STAGGER_FRACTION
 from oneleader.runtime.lease.terms import MAX_PROMISE_SECONDS, LeaseTerms
@@ -46,10 +55,21 @@ class UnsupportedRunError(Exception):
     """A run needs real replicas, because a process or a safety property failed, or `cluster.c` lacks a feature."""
 
 
+def _make_target() -> Target:
+    text = Path(__file__).with_name("cluster.c").read_text(encoding="utf-8")
+    return Target(text, clamp_level(QUICKLY_COMPILED))
+
+
+def precompile_simulator(run: RunContext) -> None:
+    """Start the work of `build_simulator` in the background, if `run` allows that."""
+    with suppress(CompilerNotFoundError):
+        start_build(_make_target(), run)
+
+
 def build_simulator(run: RunContext) -> Path | None:
     """Return the library of `cluster.c`, or None if it cannot be compiled."""
     try:
-        return build(Path(__file__).with_name("cluster.c").read_text(encoding="utf-8"), QUICKLY_COMPILED, run)
+        return finish_build(_make_target(), run)
     except (CompilerNotFoundError, CompilationError):
         return None
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from statistics import NormalDist, fmean, stdev
 
 from oneleader.spec.immutable import immutable
@@ -65,7 +66,8 @@ def _find_upper_rank(count: int, part: float, tail: float) -> int:
     )
 
 
-def _binomial_cdf(count: int, part: float) -> list[float]:
+@lru_cache(maxsize=32)
+def _binomial_cdf(count: int, part: float) -> Sequence[float]:
     """Return the binomial CDF for k from 0 to `count` - 1."""
     cdf, total = [], 0.0
     for k in range(count):
@@ -92,6 +94,7 @@ def estimate_probability(successes: int, count: int, confidence: float = CONFIDE
     return Estimate(part, max(centre - half, 0.0) if successes else 0.0, min(centre + half, 1.0))
 
 
+@lru_cache(maxsize=1024)
 def estimate_poisson_rate(count: int, exposure: float, confidence: float = CONFIDENCE) -> Estimate:
     """Estimate the rate of a Poisson process from `count` events in the time `exposure`.
 
