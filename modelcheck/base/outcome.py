@@ -115,9 +115,11 @@ class Outcome:
     `states` then counts the distinguished states, and `levels` uses the depth of first visit.
     """
     reduced_after: int | None = None
-    """If the figures are from partial-order reduction, the number of states that the plain search found before it."""
+    """If the figures are from a reduced search, the number of states that the plain search found before it."""
     omission: float | None = None
     """With hash compaction, an upper bound on the probability that a collision caused a state to be missed."""
+    is_untimed: bool = False
+    """Whether that reduced search used the untimed abstraction instead of partial-order reduction."""
 
     @property
     def depth(self) -> int:

@@ -48,6 +48,7 @@ def check_liveness(
     prover: RecoveryProver | None = None,
     is_large: bool = False,
     has_short_searches: bool = False,
+    may_reduce: bool = False,
 ) -> Iterator[LivenessResult]:
     """Check each selected liveness property in spec order, and yield its result.
 
@@ -65,6 +66,7 @@ def check_liveness(
         is_large: Whether proving a `recovers` is probably quicker than searching its graph.
         has_short_searches: Whether a search probably takes a few seconds at most. One `leads_to` may then be checked
             out of order, during the proofs.
+        may_reduce: Whether partial-order reduction has worked for the safety properties.
     """
     known: dict[str, LivenessResult] = {}
     claims = liveness_properties(model)
@@ -72,7 +74,7 @@ def check_liveness(
     def prove_early(prover: RecoveryProver) -> None:
         recovers = [claim for claim in claims if _is_plain_recovers(claim)]
         leads_to = next((claim for claim in claims if claim.kind is PropertyKind.LEADS_TO), None)
-        may_overlap = has_short_searches and native and checkpoints is None and _can_use_second_process(limits)
+        may_overlap = has_short_searches and native and checkpoints is None and can_use_second_process(limits)
         if recovers and leads_to is not None and may_overlap:
             known.update(try_proofs_in_background(model, recovers, prover, partial(check_early, leads_to), limits.run))
         else:
@@ -94,7 +96,10 @@ def check_liveness(
                 prove_early(prover)
             tape = None if checkpoints is None else checkpoints.folder / (digest(cache_key)[:32] + SUFFIX)
             with checkpoint_graphs(tape, limits, failures.append) as taped_limits:
-                search = partial(_check_property, model, claim, taped_limits, reductions, native=native)
+                is_reduced = may_reduce and tape is None
+                search = partial(
+                    _check_property, model, claim, taped_limits, reductions, native=native, may_reduce=is_reduced
+                )
                 outcome = known.get(claim.name) or limits.run.cache.compute(cache_key, search, _is_decided)
             if (
                 prover is not None
@@ -123,7 +128,7 @@ def liveness_properties(model: Model) -> list[Property]:
     ]
 
 
-def _can_use_second_process(limits: Limits) -> bool:
+def can_use_second_process(limits: Limits) -> bool:
     """Return whether the user allows a second core, and no thread of an embedding program makes forking unsafe.
 
     With a time limit or checkpoints, the order of the properties determines which of them get a result.
@@ -152,7 +157,7 @@ def _is_decided(result: LivenessResult) -> bool:
 
 
 def _check_property(
-    model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool
+    model: Model, claim: Property, limits: Limits, reductions: frozenset[str], *, native: bool, may_reduce: bool = False
 ) -> LivenessResult:
     limits = replace(limits, run=limits.run.labelled(claim.name))
     # These modules are imported late because NumPy is slow to import.
@@ -169,7 +174,7 @@ def _check_property(
 
         return check_stays(model, claim, limits, reductions, native=native)
     if claim.kind is PropertyKind.RECOVERS:
-        return check_recovers(model, claim, limits, reductions, native=native)
+        return check_recovers(model, claim, limits, reductions, native=native, may_reduce=may_reduce)
     from oneleader.modelcheck.liveness.leads_to import check_leads_to
 
     return check_leads_to(model, claim, limits, select_leads_to_reductions(reductions), native=native)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+from array import array
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from ctypes import byref, c_uint32, c_uint64, c_void_p
@@ -190,12 +191,14 @@ class Graph:
             states.append(parent)
         return tuple(reversed(states))
 
-    def add_reachable_states(self) -> None:
-        """Add all states that are reachable with faults enabled.
+    def add_reachable_states(self, pause: int = 2**63) -> bool:
+        """Add the states that are reachable with faults enabled, and return whether the graph has all of them.
 
-        This can raise `SearchStoppedError` or `NumberOverflowError`.
+        The search pauses before it expands the state with the index `pause`, and the next call resumes there. This can
+        raise `SearchStoppedError` or `NumberOverflowError`.
         """
-        self.run(lambda: self.compiled.core.graph_reach(self.handle))
+        self.run(lambda: self.compiled.core.graph_reach(self.handle, pause))
+        return pause >= len(self)
 
     def seed(self, others: Graph, groups: Sequence[Sequence[Name]] = ((),), phase: Phase = Phase.CALM) -> None:
         """Add each state of another graph, once for each group of permanently down processes.
@@ -203,13 +206,14 @@ class Graph:
         This can raise `SearchStoppedError`.
         """
         masks = [build_process_mask(self.compiled.model, group) for group in groups]
-        array = (c_uint64 * len(masks))(*masks)
-        self.run(lambda: self.compiled.core.graph_seed(self.handle, others.handle, array, len(masks), int(phase)))
+        buffer = (c_uint64 * len(masks))(*masks)
+        self.run(lambda: self.compiled.core.graph_seed(self.handle, others.handle, buffer, len(masks), int(phase)))
 
-    def add(self, words: Words) -> None:
-        """Add one state. This can raise `SearchStoppedError`."""
-        array = (c_uint64 * len(words))(*words)
-        self.run(lambda: self.compiled.core.graph_add(self.handle, array))
+    def add(self, words: Sequence[int]) -> None:
+        """Add one state, or several whose words follow each other. This can raise `SearchStoppedError`."""
+        states = array("Q", words)
+        count = len(states) // self.compiled.explorer.emitted.layout.words
+        self.run(lambda: self.compiled.core.graph_add(self.handle, states.buffer_info()[0], count))
 
     def recover(self, phase: Phase) -> Recovery:
         """Determine from which of the current states a goal is reachable.
@@ -274,9 +278,9 @@ class Graph:
 
     def canonicalise(self, words: Words) -> Words:
         """Return the canonical form of a state, whether or not the graph contains it."""
-        array = c_uint64 * len(words)
-        out = array()
-        self.compiled.core.graph_canonical(self.handle, array(*words), out)
+        buffer = c_uint64 * len(words)
+        out = buffer()
+        self.compiled.core.graph_canonical(self.handle, buffer(*words), out)
         return tuple(out)
 
     def matcher(self, words: Words) -> Callable[[State], bool]:

@@ -7,6 +7,9 @@ the language cannot name a process.
 A bound could change an answer by blocking a recovery. The bounds are therefore raised after faults stop. If they still
 block steps, the goal is reported as unreachable only if that can be shown regardless of the bounds (see
 `modelcheck.liveness.unreachable_goals`).
+
+A message in a monotonic set disables no step. If the goal can be reached from every reachable combination of local
+states without any message, it can therefore be reached from every state. A large model tries that first.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from dataclasses import replace
 from functools import partial
 from operator import eq
 
-from oneleader.modelcheck.analysis.reductions import ALL
+from oneleader.modelcheck.analysis.reductions import ALL, steps_commute
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs
 from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import reference_recovers as reference
@@ -35,6 +38,7 @@ from oneleader.modelcheck.liveness.dead_ends import (
 from oneleader.modelcheck.liveness.model_preparation import is_channel_bound, prepare_model
 from oneleader.modelcheck.liveness.packed_graph import (
     CompiledModel,
+    Graph,
     SearchStoppedError,
     open_graph,
 )
@@ -44,13 +48,18 @@ from oneleader.modelcheck.liveness.results import Reason, RecoversResult
 from oneleader.modelcheck.liveness.survivors import count_max_down, list_crash_groups
 from oneleader.modelcheck.liveness.unreachable_goals import UnreachabilityAnalysis
 from oneleader.modelcheck.liveness.violations import describe_dead_end
+from oneleader.modelcheck.native.build import CompilationError
+from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.native.trace_reconstruction import follow_path
 from oneleader.modelcheck.semantics.model import Model, State, Successor
 from oneleader.spec.environment import LOSSES
-from oneleader.spec.protocol import Property
+from oneleader.spec.protocol import MessageQuantification, Property
+from oneleader.spec.traversal import walk_with_callees
 
 BOUND_INCREMENTS = (1, 2)
 """The amounts by which bounds are raised after faults stop. The second is used if the first blocks relevant steps."""
+FIRST_STAGE_STATES, STAGE_GROWTH = 25_000, 4
+"""The number of expanded states at which a dead end is first looked for, and the factor between the stages."""
 MAX_EXTRA_CAPACITY = 2
 """By how much channel capacities may be raised after stabilization, if full channels block the way to the goal."""
 
@@ -85,9 +94,18 @@ def build_recovers_model(model: Model, claim: Property, raised_by: int, extra_ca
 
 
 def check_recovers(
-    model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
+    model: Model,
+    claim: Property,
+    limits: Limits,
+    reductions: frozenset[str] = ALL,
+    *,
+    native: bool = True,
+    may_reduce: bool = False,
 ) -> RecoversResult:
-    """Check a `recovers`, raising the bounds while the result is inconclusive. See `LivenessTask` for the arguments."""
+    """Check a `recovers`, raising the bounds while the result is inconclusive.
+
+    With `may_reduce`, the combinations of local states are tried first. See `LivenessTask` for the other arguments.
+    """
     blank = RecoversResult(claim, max_down=count_max_down(model, claim))
     task = LivenessTask(model, blank, limits, reductions, native, shares_library=True)
 
@@ -100,6 +118,14 @@ def check_recovers(
     def is_inconclusive(result: RecoversResult) -> bool:
         return result.reason is Reason.NO_PATH_WITHIN_BOUNDS
 
+    if may_reduce and steps_commute(model) and not _reads_messages(model, claim):
+        for raised_by in list_bound_increments(model):
+            prepared = build_recovers_model(model, claim, raised_by)
+            outcome = task.search(prepared, _check_local_states, lambda task, *_: task.blank, raised_by=raised_by)
+            if outcome.holds or outcome.stopped in (Status.CANCELLED, Status.TIME):
+                return task.finish(outcome)
+            if not is_inconclusive(outcome):
+                break
     first, *later = list_bound_increments(model)
     outcome = search(first)
     for more in later:
@@ -168,13 +194,62 @@ def _classify(failing_states: int, blocked_states: int) -> Reason:
     return Reason.NO_PATH_WITHIN_BOUNDS if blocked_states else Reason.RECOVERABLE
 
 
-def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+def _reads_messages(model: Model, claim: Property) -> bool:
+    return any(isinstance(part, MessageQuantification) for part in walk_with_callees(model.protocol, claim))
+
+
+def _check_local_states(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+    """Search from each combination of local states, without messages. Only a result that holds is final."""
+    reductions = compiled.explorer.reductions
+    try:
+        words = None if reductions.epochs else list_states_without_messages(compiled.model, reductions, limits)
+    except CompilationError:
+        words = None
+    if words is None:
+        return task.blank
     groups, phase = list_crash_groups(task.model, task.claim)
     with open_graph(compiled, limits) as reached, open_graph(compiled, limits) as stable:
-        reached.add_reachable_states()
+        reached.add(words)
         stable.seed(reached, groups, phase)
         start_states = len(stable)
         recovery = stable.recover(phase)
+        return replace(
+            task.blank,
+            reason=_classify(recovery.dead_ends, recovery.blocked),
+            start_states=start_states,
+            states=len(stable),
+            symmetric=reductions.symmetry,
+            ignores_messages=True,
+        )
+
+
+def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel, limits: Limits) -> RecoversResult:
+    """Search the reachable states in stages, so that a shallow dead end is found early.
+
+    The states are in breadth-first order, so the first dead end of a stage is also the first of all.
+    """
+    with open_graph(compiled, limits) as reached:
+        pause = FIRST_STAGE_STATES
+        while not reached.add_reachable_states(pause):
+            result = _check_reached(task, reached, limits, is_partial=True)
+            if result.is_violated:
+                return result
+            # Blocked states are expensive, and only the last stage can decide them.
+            pause = pause * STAGE_GROWTH if result.holds else 2**63
+        return _check_reached(task, reached, limits, is_partial=False)
+
+
+def _check_reached(
+    task: LivenessTask[RecoversResult], reached: Graph, limits: Limits, *, is_partial: bool
+) -> RecoversResult:
+    compiled = reached.compiled
+    groups, phase = list_crash_groups(task.model, task.claim)
+    with open_graph(compiled, limits) as stable:
+        stable.seed(reached, groups, phase)
+        start_states = len(stable)
+        recovery = stable.recover(phase)
+        if is_partial and not recovery.dead_ends:
+            return replace(task.blank, reason=_classify(0, recovery.blocked))
         bounds = tuple(sorted(stable.bounds)) if recovery.blocked or recovery.dead_ends else ()
         is_last_search = _is_last_search(task.model, task.blank.raised_by, bounds)
         builder = TraceBuilder(task.model, compiled, reached, stable, phase, groups)
@@ -201,6 +276,7 @@ def _check_natively(task: LivenessTask[RecoversResult], compiled: CompiledModel,
             symmetric=compiled.explorer.reductions.symmetry,
             trace=trace,
             blocked_run=blocked_run,
+            is_partial=is_partial,
         )
         if result.holds and may_lose_old_messages(task.model):
             needs, run = _needs_old_messages(builder, limits)

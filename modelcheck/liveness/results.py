@@ -128,12 +128,16 @@ class RecoversResult(GoalResult):
             arrive, although the network may lose them. None if a bound or a limit left this question open.
         run_without_old_messages: The steps after which losing them leaves a dead end. The Python engine provides none.
         extra_capacity: How many more messages a channel can hold after stabilization.
+        is_partial: Whether the search stopped at a dead end before it had found all start states.
+        ignores_messages: Whether the start states were only the combinations of local states.
     """
 
     is_proved: bool = False
     needs_old_messages: bool | None = False
     run_without_old_messages: tuple[str, ...] = ()
     extra_capacity: int = 0
+    is_partial: bool = False
+    ignores_messages: bool = False
 
     def describe(self) -> str:
         if self.reason is not Reason.NO_PATH_WITHIN_BOUNDS:

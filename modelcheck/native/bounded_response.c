@@ -81,7 +81,7 @@ static int late_expand(struct late *l, int phase, uint64_t harmless, uint64_t *b
             const uint32_t owed = SORT(label) == SORT_DELIVER || SORT(label) == SORT_TIMEOUT ? OWED : 0;
             if (!tick && same_state(listed_at(g, i), source))
                 continue;
-            const uint32_t to = state_add(g, listed_at(g, i), (uint32_t)number);
+            const uint32_t to = successor_add(g, i, (uint32_t)number);
             if (to >= OWED)
                 return to == NOBODY ? 0 : graph_stop(g, NO_MEMORY);
             l->to[l->count++] = to | tick | owed;

@@ -128,7 +128,7 @@ def assemble_program(
     macros += emit_definitions(emission)
     if reductions.partial_order:
         macros += partial_order.emit_definitions(emission)
-        model.append(read_c_source("partial_order/unfold.c"))
+        model += map(read_c_source, ("partial_order/unfold.c", "partial_order/local_states.c"))
     program = Program(
         dimensions, macros, "\n\n".join(model), has_liveness=goals is not None, is_shared=emission.spec is not None
     )

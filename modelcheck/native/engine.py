@@ -24,6 +24,8 @@ from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.immutable import immutable
 
 Words = tuple[int, ...]
+SHORT_SEARCH_STATES = 50_000
+"""A plain search with this limit on states would end before an optimized build is ready."""
 
 
 class SearchOptions(ctypes.Structure):
@@ -166,6 +168,7 @@ class NativeSearch:
     def __init__(self, explorer: Explorer, limits: Limits) -> None:
         self.explorer = explorer
         self._run = limits.run
+        self._is_short = 0 < limits.max_states <= SHORT_SEARCH_STATES and not explorer.reductions.partial_order
         self._cleanup = ExitStack()
         options = SearchOptions(
             memory_bytes=limits.memory_bytes,
@@ -180,7 +183,8 @@ class NativeSearch:
             raise MemoryError("not enough memory to start the search")
 
     def __enter__(self) -> Self:
-        self._cleanup.enter_context(self.explorer.optimizer.activate())
+        if not self._is_short:
+            self._cleanup.enter_context(self.explorer.optimizer.activate())
         return self
 
     def __exit__(self, *_: object) -> None:

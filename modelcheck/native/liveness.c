@@ -44,6 +44,7 @@ struct graph {
     uint64_t size;     /* number of slots, a power of two */
     uint64_t steps, expanded, held_bytes;
     uint64_t next; /* the next state whose edges are to be stored */
+    uint64_t reached; /* the next state that graph_reach() expands */
     uint64_t bounds; /* mask of the bounds that blocked a step */
     uint64_t harmless; /* mask of the bounds to ignore */
     struct edges edges;
@@ -52,6 +53,7 @@ struct graph {
     /* These fields describe the most recently expanded state. */
     uint32_t *cuts, cut_count; /* labels of the steps that exceed a bound */
     uint8_t *is_cut;           /* indexed by action */
+    uint64_t *hashes, hash_room; /* by successor */
 };
 
 static void step_cut(struct worker *w)
@@ -155,11 +157,11 @@ static int slots_grow(struct graph *g)
 }
 
 /* Return the number of a state, adding it if it is new. Returns NOBODY if memory runs out. */
-static uint32_t state_add(struct graph *g, const uint64_t *state, uint32_t parent)
+static uint32_t state_add_hashed(struct graph *g, const uint64_t *state, uint64_t hash, uint32_t parent)
 {
     if (3 * (g->count + 1) > 2 * g->size && !slots_grow(g))
         return NOBODY;
-    uint64_t i = hash_state(state) & (g->size - 1);
+    uint64_t i = hash & (g->size - 1);
     for (; g->slots[i]; i = (i + 1) & (g->size - 1))
         if (same_state(state_at(g, g->slots[i] - 1), state))
             return g->slots[i] - 1;
@@ -168,15 +170,20 @@ static uint32_t state_add(struct graph *g, const uint64_t *state, uint32_t paren
         graph_stop(g, NO_MEMORY);
         return NOBODY;
     }
-    if (!reserve(g, &g->flags, &flags, g->count + 1, 1) ||
-        !reserve(g, &g->parents, &parents, g->count + 1, sizeof *g->parents) ||
-        !reserve(g, &g->states, &g->room, g->count + 1, STATE_BYTES))
+    if (g->count == g->room && (!reserve(g, &g->flags, &flags, g->count + 1, 1) ||
+                                !reserve(g, &g->parents, &parents, g->count + 1, sizeof *g->parents) ||
+                                !reserve(g, &g->states, &g->room, g->count + 1, STATE_BYTES)))
         return NOBODY;
     copy_state(g->states + g->count * MODEL_WORDS, state);
     g->flags[g->count] = 0;
     g->parents[g->count] = parent;
     g->slots[i] = (uint32_t)g->count + 1;
     return (uint32_t)g->count++;
+}
+
+static uint32_t state_add(struct graph *g, const uint64_t *state, uint32_t parent)
+{
+    return state_add_hashed(g, state, hash_state(state), parent);
 }
 
 static int holds(const uint64_t *state, uint32_t which)
@@ -193,7 +200,8 @@ static int list_has_room(struct graph *g, uint64_t wanted)
 {
     struct search *s = g->lister;
     uint64_t steps = s->listed_room;
-    return reserve(g, &s->listed_steps, &steps, wanted, sizeof *s->listed_steps) &&
+    return reserve(g, &g->hashes, &g->hash_room, wanted, sizeof *g->hashes) &&
+           reserve(g, &s->listed_steps, &steps, wanted, sizeof *s->listed_steps) &&
            reserve(g, &s->listed, &s->listed_room, wanted, STATE_BYTES);
 }
 
@@ -305,6 +313,20 @@ static int steps_read(struct graph *g, const uint64_t *state)
     return 1;
 }
 
+/* Hash the successors, and prefetch their slots and then the states in those slots, so that the misses overlap. */
+static void successors_prefetch(struct graph *g)
+{
+    const struct search *s = g->lister;
+    for (uint64_t i = 0; i < s->listed_count; i++) {
+        g->hashes[i] = hash_state(s->listed + i * MODEL_WORDS);
+        __builtin_prefetch(&g->slots[g->hashes[i] & (g->size - 1)]);
+    }
+    for (uint64_t i = 0; i < s->listed_count; i++) {
+        const uint32_t slot = g->slots[g->hashes[i] & (g->size - 1)];
+        __builtin_prefetch(state_at(g, slot - (slot != 0)));
+    }
+}
+
 /* List the steps of a state in `lister`, or the initial states if `state` is null. */
 static int expand_state(struct graph *g, const uint64_t *state, int phase)
 {
@@ -322,6 +344,7 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
         if (t && t->file)
             steps_written(g, state);
     }
+    successors_prefetch(g);
     g->bounds |= g->lister->workers[0]->bounds;
     g->steps += g->lister->listed_count;
     g->expanded++;
@@ -331,6 +354,11 @@ static int expand_state(struct graph *g, const uint64_t *state, int phase)
 static inline const uint64_t *listed_at(const struct graph *g, uint64_t i)
 {
     return g->lister->listed + i * MODEL_WORDS;
+}
+
+static uint32_t successor_add(struct graph *g, uint64_t i, uint32_t parent)
+{
+    return state_add_hashed(g, listed_at(g, i), g->hashes[i], parent);
 }
 
 /* Return whether a timer that fired now would overtake an in-flight message. With `apart`, timers wait in that case. */
@@ -367,6 +395,7 @@ API void graph_free(struct graph *g)
         free(g->lister->listed_steps);
         search_free(g->lister);
     }
+    free(g->hashes);
     free(g->cuts);
     free(g->is_cut);
     free(g->states);
@@ -421,22 +450,26 @@ API void graph_canonical(const struct graph *g, const uint64_t *in, uint64_t *ou
     model_canonical(in, out);
 }
 
-/* Add all states that are reachable with faults enabled. Returns a status. */
-API int graph_reach(struct graph *g)
+/* Add the states that are reachable with faults enabled. The function returns before it expands state number `pause`,
+ * and the next call resumes there. Returns a status. */
+API int graph_reach(struct graph *g, uint64_t pause)
 {
-    if (!expand_state(g, NULL, FAULTY))
-        return g->status;
-    g->steps = 0;
-    for (uint64_t i = 0; i < g->lister->listed_count; i++)
-        if (state_add(g, listed_at(g, i), NOBODY) == NOBODY)
+    if (!g->count) {
+        if (!expand_state(g, NULL, FAULTY))
             return g->status;
-    for (uint64_t number = 0; number < g->count; number++) {
+        g->steps = 0;
+        for (uint64_t i = 0; i < g->lister->listed_count; i++)
+            if (successor_add(g, i, NOBODY) == NOBODY)
+                return g->status;
+    }
+    for (; g->reached < g->count && g->reached < pause; g->reached++) {
+        const uint64_t number = g->reached;
         uint64_t source[MODEL_WORDS];
         copy_state(source, state_at(g, number));
         if (!expand_state(g, source, FAULTY))
             return g->status;
         for (uint64_t i = 0; i < g->lister->listed_count; i++)
-            if (state_add(g, listed_at(g, i), (uint32_t)number) == NOBODY)
+            if (successor_add(g, i, (uint32_t)number) == NOBODY)
                 return g->status;
     }
     return keep_going(g) ? EXHAUSTED : g->status;
@@ -468,13 +501,17 @@ API int graph_seed(struct graph *g, const struct graph *from, const uint64_t *ma
     return keep_going(g) ? EXHAUSTED : g->status;
 }
 
-/* Adds a state. Returns a status. */
-API int graph_add(struct graph *g, const uint64_t *state)
+/* Add `count` consecutive states. Returns a status. */
+API int graph_add(struct graph *g, const uint64_t *states, uint64_t count)
 {
-    uint64_t canonical[MODEL_WORDS];
-    modes_of(g);
-    model_canonical(state, canonical);
-    return state_add(g, canonical, NOBODY) == NOBODY ? g->status : EXHAUSTED;
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t canonical[MODEL_WORDS];
+        modes_of(g);
+        model_canonical(states + i * MODEL_WORDS, canonical);
+        if (state_add(g, canonical, NOBODY) == NOBODY)
+            return g->status;
+    }
+    return EXHAUSTED;
 }
 
 /* For each state of `from`, write the number of the seed that it becomes when the processes in `mask` are down. */
@@ -583,9 +620,9 @@ static int edge_add(struct graph *g, uint32_t from, uint32_t to, uint32_t label,
 {
     struct edges *e = &g->edges;
     uint64_t targets = e->room, labels = e->room;
-    if (!reserve(g, &e->to, &targets, e->count + 1, sizeof *e->to) ||
-        (labelled && !reserve(g, &e->label, &labels, e->count + 1, sizeof *e->label)) ||
-        !reserve(g, &e->from, &e->room, e->count + 1, sizeof *e->from))
+    if (e->count == e->room && (!reserve(g, &e->to, &targets, e->count + 1, sizeof *e->to) ||
+                                (labelled && !reserve(g, &e->label, &labels, e->count + 1, sizeof *e->label)) ||
+                                !reserve(g, &e->from, &e->room, e->count + 1, sizeof *e->from)))
         return 0;
     e->from[e->count] = from;
     e->to[e->count] = to;
@@ -655,7 +692,7 @@ static int settle_rest(struct graph *g, uint64_t seeds, int phase)
         if (g->cut_count)
             g->flags[number] |= CUT;
         for (uint64_t i = 0; i < g->lister->listed_count && !g->status; i++) {
-            const uint32_t to = state_add(g, listed_at(g, i), NOBODY);
+            const uint32_t to = successor_add(g, i, NOBODY);
             if (to == NOBODY || !edge_add(g, number, to, 0, 0))
                 break;
             if (g->flags[to] & (GOOD | LEFTOVER))
@@ -767,7 +804,7 @@ API int graph_steps_of_all(struct graph *g, int phase, int apart, int until, uin
             if (!SHIFTS(label) && ACTION(label) != MODEL_TICK && same_state(listed_at(g, i), source))
                 continue; /* the step only resends dead messages */
             const int waits = busy && waits_for_messages(label, apart);
-            const uint32_t to = waits ? WAITS : state_add(g, listed_at(g, i), (uint32_t)number);
+            const uint32_t to = waits ? WAITS : successor_add(g, i, (uint32_t)number);
             if (to == NOBODY || !edge_add(g, (uint32_t)number, to, label, 1))
                 return g->status;
         }

@@ -43,7 +43,7 @@ enum phase {
 #define model_phase FAULTY
 #define LABEL(label) (void)0
 #define SHIFTED(epoch) (void)0
-#define LIMIT(lower, cap) (cap)
+#define LIMIT(lower, cap) (lower)
 #endif
 
 enum property_kind { WITNESS = 0, VIOLATED_STATE = 1, VIOLATED_STEP = 2 };

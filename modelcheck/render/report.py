@@ -128,7 +128,8 @@ def format_exploration(
         reductions = "; ".join(exploration.reductions) or "none"
         yield f"    engine: {exploration.engine}{threads if measured else ''}; reductions: {reductions}"
         if outcome.reduced_after is not None:
-            restart_note = f"restarted with partial-order reduction after {outcome.reduced_after:,} states"
+            reduction = "time abstraction" if outcome.is_untimed else "partial-order reduction"
+            restart_note = f"restarted with {reduction} after {outcome.reduced_after:,} states"
             yield f"    {restart_note}; the counts are those of the reduced search"
         for bound in sorted(outcome.reached):
             stops = ", and time may stop at it" if model.protocol.clocks is not None else ""
@@ -168,7 +169,8 @@ def _format_recovers(result: RecoversResult, duration: str) -> Iterator[str]:
         yield from _format_down_processes(result)
         yield f"      after faults stop, without using older messages; proved with a recovery schedule{duration}"
         return
-    states = f"{result.start_states:,} states" + (" up to symmetry" if result.symmetric else "")
+    states = f"{'the first ' * result.is_partial}{result.start_states:,} states"
+    states += " without older messages" * result.ignores_messages + " up to symmetry" * result.symmetric
     if result.holds:
         yield f"      the goal is reachable from all {states}"
     if result.needs_old_messages:

@@ -215,8 +215,8 @@ class Search(Part):
     reduced_after: Annotated[
         Count | UnsetType,
         with_description(
-            "Present if partial-order reduction was used: the number of states explored before the search "
-            "restarted with it. The other counts then refer to the reduced search."
+            "Present if partial-order reduction or time abstraction was used: the number of states explored before "
+            "the search restarted with it. The other counts then refer to the reduced search."
         ),
     ] = UNSET
     chance_of_omission: Annotated[

@@ -23,17 +23,10 @@ Search = Callable[[Limits], AbstractContextManager[RunningSearch]]
 ABANDONED_REMARK = f"partial-order reduction was abandoned: {TOO_MUCH.name}"
 
 
-class ReducingSearch:
-    """A search that switches to partial-order reduction after `after` states. Use it as a context manager.
+class SearchSequence:
+    """A series of searches that share a time limit. Use it as a context manager."""
 
-    `reduced` compiles the POR search. It receives the names of the properties that already have a witness, and omits
-    them.
-    """
-
-    def __init__(self, plain: Search, reduced: Callable[[frozenset[str]], Search], after: int, limits: Limits) -> None:
-        self._plain = plain
-        self._reduced = reduced
-        self._after = after
+    def __init__(self, limits: Limits) -> None:
         self._limits = limits
         self._exit_stack = ExitStack()
         self._last: RunningSearch | None = None
@@ -69,6 +62,24 @@ class ReducingSearch:
     def _get_last(self) -> RunningSearch:
         assert self._last is not None
         return self._last
+
+    def trace(self, hit: Hit) -> Trace | None:
+        """Return the trace of the first violation."""
+        return self._traces[hit] if hit in self._traces else self._get_last().trace(hit)
+
+
+class ReducingSearch(SearchSequence):
+    """A search that switches to partial-order reduction after `after` states. Use it as a context manager.
+
+    `reduced` compiles the POR search. It receives the names of the properties that already have a witness, and omits
+    them.
+    """
+
+    def __init__(self, plain: Search, reduced: Callable[[frozenset[str]], Search], after: int, limits: Limits) -> None:
+        super().__init__(limits)
+        self._plain = plain
+        self._reduced = reduced
+        self._after = after
 
     def run(self, watch: Watch | None = None) -> Outcome:
         first = self._run_search(self._plain, watch, self._after)
@@ -130,7 +141,3 @@ class ReducingSearch:
         self._traces[hit] = trace
         status = Status.VIOLATION if plain.status is Status.EXHAUSTED else plain.status
         return replace(outcome, status=status, hits=(*outcome.witnesses, hit))
-
-    def trace(self, hit: Hit) -> Trace | None:
-        """Return the trace of the first violation."""
-        return self._traces[hit] if hit in self._traces else self._get_last().trace(hit)

@@ -13,6 +13,7 @@ from dataclasses import field, replace
 from typing import TYPE_CHECKING, Literal
 
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
+from oneleader.modelcheck.analysis.time_abstraction import abstract_time
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
@@ -34,6 +35,7 @@ from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelErr
 from oneleader.modelcheck.native.tiers import precompile_specialized
 from oneleader.modelcheck.native.trace_reconstruction import reconstruct_trace
 from oneleader.modelcheck.search import no_compiler
+from oneleader.modelcheck.search.adaptive_abstraction import AbstractingSearch
 from oneleader.modelcheck.search.adaptive_por import ReducingSearch, Search
 from oneleader.modelcheck.search.memoizing_engine import MemoizingSearch, can_memoize
 from oneleader.modelcheck.search.options import Choice, EngineKind, Options
@@ -131,7 +133,8 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
     if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
     plain = _compile_search(model, reductions, options)
-    after = choice.reduced_after if choice.reductions == ALL and steps_commute(model) else None
+    after = choice.reduced_after if choice.reductions == ALL else None
+    untimed = abstract_time(model) if _find_native_option(options) is None else None
 
     def reduced(witnessed: frozenset[str]) -> Search:
         left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
@@ -140,11 +143,21 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
+    def abstract() -> Search:
+        assert untimed is not None
+        try:
+            return prepare_native_engine(untimed, options).search
+        except (CompilerNotFoundError, CompilationError) as problem:
+            raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
+
     def search(limits: Limits) -> AbstractContextManager[RunningSearch]:
         left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
         if after is None or limits.max_depth is not None or not limits.stop_at_violation:
             return plain(left)
-        return ReducingSearch(plain, reduced, after, left)
+        if untimed is not None and not limits.max_states:
+            optional = frozenset(number for number, point in enumerate(model.protocol.points) if point.unreachable)
+            return AbstractingSearch(plain, abstract, after, optional, left)
+        return ReducingSearch(plain, reduced, after, left) if steps_commute(model) else plain(left)
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))
     return Engine(

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
+from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER, UNTIMED
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status, Watch
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -67,7 +67,7 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
         threads=options.limits.threads if engine.name == "native" else 1,
         symmetric=engine.symmetric,
         symmetry=engine.symmetry,
-        reductions=engine.reductions + (() if outcome.reduced_after is None else (PARTIAL_ORDER,)),
+        reductions=engine.reductions + _name_late_reduction(outcome),
         outcome=outcome,
         answer=answer if python_limit is None else Answer.UNKNOWN,
         reason=reason if python_limit is None else no_compiler.describe_limit(python_limit),
@@ -77,6 +77,12 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
         remarks=(*engine.remarks, *remarks, *_quorum_remark(model, disjoint), *_invariant_remark(model, hit)),
         python_limit=python_limit,
     )
+
+
+def _name_late_reduction(outcome: Outcome) -> tuple[str, ...]:
+    if outcome.reduced_after is None:
+        return ()
+    return (UNTIMED if outcome.is_untimed else PARTIAL_ORDER,)
 
 
 def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:
@@ -116,6 +122,7 @@ def search_liveness(safety: Exploration, options: Options, later_models: Sequenc
             prover=None if prover is None else partial(prover, run=run.quiet()),
             is_large=outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES,
             has_short_searches=outcome.reduced_after is None and outcome.states <= SHORT_SEARCH_STATES,
+            may_reduce=PARTIAL_ORDER in safety.reductions,
         )
     )
     answer, reason = add_liveness_answers(liveness, safety.answer, safety.reason, options.distribution is not None, run)

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from oneleader.modelcheck.sharded.search import Distribution
 
 POR_THRESHOLD_STATES = 500_000
-"""The number of states after which to switch to POR. Searching them takes about as long as compiling the POR search."""
+"""The number of states after which to switch to a reduced search, in searches that often end in a violation."""
+CHECK_THRESHOLD_STATES = 20_000
+"""The same for `check`. An unoptimized build searches them in less time than it takes to compile another."""
 
 
 class EngineKind(Enum):
@@ -37,8 +39,8 @@ class Choice:
 
     Attributes:
         reductions: Names from `modelcheck.analysis.reductions`.
-        reduced_after: The number of states after which to switch to partial-order reduction, or None for never. It
-            applies only if all reductions are enabled.
+        reduced_after: The number of states after which to switch to partial-order reduction or time abstraction, or
+            None for never. It applies only if all reductions are enabled.
         fingerprints: The seed for hash compaction, or None to store full states.
     """
 

@@ -23,6 +23,7 @@ from oneleader.modelcheck.search.checks import Options, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
+from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice
 from oneleader.modelcheck.search.verdict import EXIT_STATUS, Answer, Verdict
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, property_names
 from oneleader.spec.diagnostics import suggest_name
@@ -139,7 +140,8 @@ def check(
     plan = plan_checks(
         protocol, checks, within, properties, network=network, faults=faults, fairness=fairness, timed=timed
     )
-    options = plan.options.with_limits(threads=run.jobs, seconds=seconds or 0.0)
+    options = replace(plan.options, choice=Choice(reduced_after=CHECK_THRESHOLD_STATES))
+    options = options.with_limits(threads=run.jobs, seconds=seconds or 0.0)
     result = run_checks(replace(plan, options=options), run)
     for verdict in result.verdicts:
         verdict.raise_if_interrupted()

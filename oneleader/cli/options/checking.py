@@ -100,7 +100,7 @@ class CheckOptions:
     ] = ()
     reduce_after: Annotated[
         int | None,
-        Option("Delay partial-order reduction until this many states are found.", metavar="N", shown="500000"),
+        Option("Try a reduced search after this many states.", metavar="N", shown="20000"),
     ] = None
     hash_compaction: Annotated[
         bool,

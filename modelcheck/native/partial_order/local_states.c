@@ -1,0 +1,44 @@
+/* List the local states that a stored state represents. This file follows the model's code. */
+
+static void local_state_add(uint32_t owner, const uint64_t *rows, uint64_t *out, uint64_t count)
+{
+    out[count * (1 + MODEL_WORDS)] = owner;
+    pack(rows, out + count * (1 + MODEL_WORDS) + 1);
+}
+
+API void *search_scratch_new(void)
+{
+    struct worker *w = calloc(1, sizeof *w);
+    if (w)
+        memset(w->decided, 1, sizeof w->decided);
+    return w;
+}
+
+API void search_scratch_free(void *scratch) { free(scratch); }
+
+API uint64_t search_most_local_states(void) { return MOST_HELD + 1; }
+
+/* Write a record for each local state, and one for the fault counters, whose owner is PROCESSES. A record is the
+ * owner, followed by a packed state without messages in which all other rows are zero. Returns the number of
+ * records, or 0 if there are too many. */
+API uint64_t search_local_states(void *scratch, const uint64_t *state, uint64_t *out)
+{
+    struct worker *w = scratch;
+    const struct graph *g = &w->ahead.followed;
+    uint64_t stored[ROW_WORDS], rows[ROW_WORDS], count = 0;
+    unpack(state, stored);
+    if (!follow_each(w, stored))
+        return 0;
+    for (const struct held *h = g->held; h < g->held + g->held_count; h++) {
+        if (h->is_heard)
+            continue;
+        memset(rows, 0, sizeof rows);
+        for (int i = 0; i < WORDS_OF(h->process); i++)
+            rows[ROW_OF(h->process) + i] = h->row[i] & ~sent_bits[KIND_OF(h->process)][i];
+        local_state_add(h->process, rows, out, count++);
+    }
+    memset(rows, 0, sizeof rows);
+    copy_words(rows + WORLD_AT, stored + WORLD_AT, WORLD_WORDS);
+    local_state_add(PROCESSES, rows, out, count++);
+    return count;
+}

@@ -1,0 +1,67 @@
+"""Run a plain search of a timed model, and try its untimed abstraction if the state space turns out to be large.
+
+The abstraction has every run of the model and more, so it can only show that nothing is violated. The witnesses,
+coverage and reached bounds always come from the plain search, which goes on until it has found all that the abstraction
+has. The result is then the same as that of a complete plain search, apart from the statistics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from oneleader.modelcheck.base.outcome import Limits, Outcome, Status, Watch
+from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.search.adaptive_por import Search, SearchSequence
+
+GROWTH = 4
+"""The factor by which each repetition of the plain search raises its limit on states."""
+MAX_REPEATED_STATES = 4_000_000
+"""The largest such limit. It bounds the work that is wasted if the abstraction reaches more than the model does."""
+
+
+class AbstractingSearch(SearchSequence):
+    """A search that tries an abstraction after `after` states. Use it as a context manager.
+
+    `abstract` compiles the search of the abstraction. The coverage of the points in `optional_points` may be missed.
+    """
+
+    def __init__(
+        self, plain: Search, abstract: Callable[[], Search], after: int, optional_points: frozenset[int], limits: Limits
+    ) -> None:
+        super().__init__(limits)
+        self._plain = plain
+        self._abstract = abstract
+        self._after = after
+        self._optional_points = optional_points
+
+    def run(self, watch: Watch | None = None) -> Outcome:
+        outcome = self._run_search(self._plain, watch, self._after)
+        if outcome.status is Status.DEPTH:
+            outcome = self._run_abstraction(outcome, watch)
+        return replace(outcome, seconds=self._elapsed_seconds)
+
+    def _run_abstraction(self, plain: Outcome, watch: Watch | None) -> Outcome:
+        try:
+            search = self._abstract()
+        except STOP_ERRORS as error:
+            return replace(plain, status=Status.from_error(error))
+        abstract = self._run_search(search, watch)
+        if abstract.status in (Status.CANCELLED, Status.TIME):
+            return replace(plain, status=abstract.status)
+        while plain.status is Status.DEPTH:
+            if abstract.status is Status.EXHAUSTED and self._has_found_all(plain, abstract):
+                return replace(
+                    abstract, hits=plain.hits, covered=plain.covered, reduced_after=plain.states, is_untimed=True
+                )
+            max_states = GROWTH * plain.states
+            is_last = abstract.status is not Status.EXHAUSTED or max_states > MAX_REPEATED_STATES
+            plain = self._run_search(self._plain, watch, 0 if is_last else max_states)
+        return plain
+
+    def _has_found_all(self, plain: Outcome, abstract: Outcome) -> bool:
+        return (
+            abstract.covered <= plain.covered | self._optional_points
+            and abstract.reached <= plain.reached
+            and {hit.checked.name for hit in abstract.hits} <= {hit.checked.name for hit in plain.hits}
+        )
