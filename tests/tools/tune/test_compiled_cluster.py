@@ -28,7 +28,7 @@ ROUGH = World(Lognormal(0.01, 1.0), 0.05, 0.1, Exponential(0.005), Pauses(8.0, E
 WORLDS = {
     "rough": ROUGH,
     "calm": CALM,
-    "seen": replace(ROUGH, seen=True, in_order=True, duplication=0.0),
+    "seen": replace(ROUGH, delay=Lognormal(0.002, 1.0), store=CALM.store, seen=True, in_order=True, duplication=0.0),
     "zones": World(Constant(0.001), distances=tuple(tuple(0.01 * abs(a - b) for a in range(5)) for b in range(5))),
 }
 SPECS = (

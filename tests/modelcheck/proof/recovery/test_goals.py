@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.recovery.obligation import RecoveryObligation
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, CAN_ELECT_OR_HAS_LEADER, Round, Strategy
 from oneleader.modelcheck.proof.recovery.synthesis import is_proved, synthesize
 from oneleader.modelcheck.proof.scope import make_untimed_setting
+from oneleader.modelcheck.proof.solvers import z3_values
 from oneleader.modelcheck.proof.stored_invariants import list_stored_invariants
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.models import build_model
@@ -99,6 +100,21 @@ def test_every_round_of_a_schedule_is_needed(size):
     for index in range(len(schedule)):
         obligation = RecoveryObligation(*instantiate(size), CAN_ELECT, size and (0, 1))
         assert not is_proved(obligation, Strategy((schedule[:index] + schedule[index + 1 :],)), SECONDS)
+
+
+def test_shallow_query_is_smaller_and_needs_every_round():
+    instantiate = assume_stored_invariant(api.load("raft"))
+    (proof,) = prove_goal(instantiate, CAN_ELECT, [None], SECONDS)
+    (strategy,) = proof.strategies
+    (schedule,) = strategy.schedules
+
+    def write(strategy, is_shallow=True):
+        return RecoveryObligation(*instantiate(None), CAN_ELECT, None).write(strategy, is_shallow=is_shallow)
+
+    assert len(write(strategy)) < len(write(strategy, is_shallow=False))
+    assert z3_values(write(strategy), SECONDS)[0] == "unsat"
+    for index in range(len(schedule)):
+        assert z3_values(write(Strategy((schedule[:index] + schedule[index + 1 :],))), SECONDS)[0] == "sat"
 
 
 def test_any_number_rejects_a_rule_that_needs_every_vote():
