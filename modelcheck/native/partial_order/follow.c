@@ -89,6 +89,7 @@ static inline void step_followed(struct ahead *a, const uint64_t *rows)
 static int failure_counts(struct worker *w)
 {
     struct ahead *a = &w->ahead;
+    a->has_failed = 1;
     if (a->doing == FOLLOWING && !w->decided[0]) {
         a->shown[0] = (uint16_t)a->followed.at;
         a->shown_count = 1;
@@ -96,20 +97,106 @@ static int failure_counts(struct worker *w)
     return a->doing == FOLLOWING;
 }
 
+/* Compute the inputs of a process. `given` has the bits of the messages that it needs, and is overwritten. */
+static inline void inputs_set(struct ahead *a, uint32_t p, const uint64_t *stored, uint64_t *given)
+{
+    struct inputs *in = &a->inputs[p];
+    for (int i = 0, at = ROW_OF(p); i < WORDS_OF(p); i++, at++) {
+        in->wanted[i] = (sent_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]) & a->kept[at] & ~stored[at];
+        given[at] |= ~sent_bits[KIND_OF(p)][i];
+    }
+    for (int i = 0; i < ROW_WORDS; i++)
+        given[i] = i < WORLD_AT ? given[i] & stored[i] : stored[i];
+    pack(given, in->given);
+    in->hash = hash_state(in->given) + hash_words(in->wanted, WORDS_OF(p)) + p * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* Save the graph of the process that was explored last. */
+static void graph_save(struct ahead *a, struct known_graph *known, const uint64_t *stored)
+{
+    const struct graph *g = &a->followed;
+    struct known_graphs *all = &a->graphs;
+    const uint32_t p = g->process, first_move = a->first_move[p];
+    const uint32_t held_count = g->held_count - g->first, move_count = g->move_count - first_move;
+    if (all->held_count + held_count > KNOWN_HELD || all->move_count + move_count > KNOWN_MOVES) {
+        all->generation++;
+        all->held_count = all->move_count = 0;
+    }
+    *known = (struct known_graph){.process = p, .generation = all->generation, .first_held = all->held_count,
+                                  .first_move = all->move_count, .held_count = (uint16_t)held_count,
+                                  .move_count = (uint16_t)move_count};
+    copy_words(known->given, a->inputs[p].given, MODEL_WORDS);
+    copy_words(known->wanted, a->inputs[p].wanted, WORDS_OF(p));
+    for (uint32_t k = g->first; k < g->held_count; k++) {
+        struct held *h = &all->held[all->held_count++];
+        *h = g->held[k];
+        h->came_from -= g->first;
+        for (int i = 0; i < WORDS_OF(p); i++)
+            h->row[i] &= ~(stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i]);
+    }
+    for (const struct move *m = g->moves + first_move; m < g->moves + g->move_count; m++)
+        all->moves[all->move_count++] = (struct move){m->from - g->first, m->to - g->first, m->to - g->first};
+}
+
+/* Append a saved graph. Its local states get no slots, because no step of their process follows. */
+static inline void graph_load(struct ahead *a, const struct known_graph *known, const uint64_t *stored)
+{
+    struct graph *g = &a->followed;
+    const uint32_t p = known->process, first = g->held_count;
+    if (first + known->held_count > MOST_HELD || g->move_count + known->move_count > MOST_MOVES) {
+        g->is_full = 1;
+        return;
+    }
+    const struct held *saved = a->graphs.held + known->first_held;
+    const struct move *m = a->graphs.moves + known->first_move;
+    for (struct held *h = g->held + first, *end = h + known->held_count; h < end; h++, saved++) {
+        *h = *saved;
+        h->came_from += first;
+        for (int i = 0; i < WORDS_OF(p); i++)
+            h->row[i] |= stored[ROW_OF(p) + i] & sent_bits[KIND_OF(p)][i];
+    }
+    for (struct move *to = g->moves + g->move_count, *end = to + known->move_count; to < end; to++, m++)
+        *to = (struct move){m->from + first, m->to + first, m->to + first};
+    g->held_count += known->held_count;
+    g->move_count += known->move_count;
+}
+
+/* A cached version of graph_add(). This thread has already recorded the coverage and the bounds of a saved graph. */
+static inline void follow_known(struct worker *w, uint32_t p, const uint64_t *stored)
+{
+    struct ahead *a = &w->ahead;
+    const struct inputs *in = &a->inputs[p];
+    struct known_graph *known = &a->graphs.entries[home_slot(in->hash, GRAPHS_KNOWN)];
+    if (known->process == p && known->generation == a->graphs.generation &&
+        same_words(known->given, in->given, MODEL_WORDS) && same_words(known->wanted, in->wanted, WORDS_OF(p))) {
+        graph_load(a, known, stored);
+        return;
+    }
+    a->has_failed = 0;
+    graph_add(w, &a->followed, p, stored);
+    if (!a->has_failed && !a->followed.is_full)
+        graph_save(a, known, stored);
+}
+
 /* Explore all processes from a stored state. Returns 0 if the graph is full. */
 static int follow_each(struct worker *w, const uint64_t *stored)
 {
     struct ahead *a = &w->ahead;
     struct graph *g = &a->followed;
+    uint64_t needed[PROCESSES][ROW_WORDS] = {{0}};
     memcpy(a->kept, stored, sizeof a->kept);
     for (uint32_t p = 0; p < PROCESSES; p++) {
-        needed_by(p, stored, a->kept);
+        needed_by(p, stored, needed[p]);
+        for (int i = 0; i < ROW_WORDS; i++)
+            a->kept[i] |= needed[p][i];
         for (int i = 0; i < WORDS_OF(p); i++)
             a->kept[ROW_OF(p) + i] |= ~sent_bits[KIND_OF(p)][i];
     }
+    for (uint32_t p = 0; p < PROCESSES; p++)
+        inputs_set(a, p, stored, needed[p]);
     graph_clear(g);
     for (uint32_t p = 0; p < PROCESSES && !g->is_full; p++) {
-        graph_add(w, g, p, stored);
+        follow_known(w, p, stored);
         a->first_held[p + 1] = g->held_count;
         a->first_move[p + 1] = g->move_count;
     }

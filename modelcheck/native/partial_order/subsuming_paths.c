@@ -57,11 +57,10 @@ static inline void detour_try(const struct graph *g, struct detours *d, uint32_t
     }
 }
 
-/* Compute `wanted` for process `p`. follow_each() must have explored the stored state. */
-static inline void detours_of(struct ahead *a, uint32_t p, const uint64_t *stored)
+/* Select the `wanted` bits of process `p`. follow_each() must have explored the stored state. */
+static inline void detours_of(struct ahead *a, uint32_t p)
 {
-    for (int i = 0, at = ROW_OF(p); i < WORDS_OF(p); i++, at++)
-        a->detours.wanted[i] = (sent_bits[KIND_OF(p)][i] | led_bits[KIND_OF(p)][i]) & a->kept[at] & ~stored[at];
+    copy_words(a->detours.wanted, a->inputs[p].wanted, WORDS_OF(p));
 }
 
 /* Find the best path to each SCC of process `p`. Call detours_of() first. */
@@ -156,17 +155,9 @@ static inline uint32_t ends_known(struct worker *w, uint32_t p, const uint64_t *
         at++;
     if (at == a->first_held[p + 1])
         return 0;
-    uint64_t given[ROW_WORDS] = {0}, packed[MODEL_WORDS];
-    const uint64_t *const wanted = a->detours.wanted;
-    detours_of(a, p, stored);
-    needed_by(p, stored, given);
-    for (int i = 0; i < WORDS_OF(p); i++)
-        given[ROW_OF(p) + i] |= ~sent_bits[KIND_OF(p)][i];
-    for (int i = 0; i < ROW_WORDS; i++)
-        given[i] = i < WORLD_AT ? given[i] & stored[i] : stored[i];
-    pack(given, packed);
-    const uint64_t hash = hash_state(packed) + hash_words(wanted, WORDS_OF(p)) + p * UINT64_C(0x9e3779b97f4a7c15);
-    struct ends *known = &a->ends_known[home_slot(hash, ENDS_KNOWN)];
+    const uint64_t *const packed = a->inputs[p].given, *const wanted = a->inputs[p].wanted;
+    detours_of(a, p);
+    struct ends *known = &a->ends_known[home_slot(a->inputs[p].hash, ENDS_KNOWN)];
     if (known->process == p && same_words(known->given, packed, MODEL_WORDS) &&
         same_words(known->wanted, wanted, WORDS_OF(p))) {
         memcpy(a->ends, known->of, sizeof known->of);

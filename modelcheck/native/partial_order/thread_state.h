@@ -29,8 +29,11 @@
 #define MOST_MOVES (8 * MOST_HELD)
 #define HELD_SLOTS (2 * MOST_HELD)
 #define FEW_ENDS 6
-#define ENDS_KNOWN ((1 << 19) / sizeof(struct ends) + 1)
-#define CIRCLES_KNOWN ((1 << 20) / sizeof(struct circle) + 1)
+#define ENDS_KNOWN ((1 << 21) / sizeof(struct ends) + 1)
+#define GRAPHS_KNOWN ((1 << 21) / sizeof(struct known_graph) + 1)
+#define KNOWN_HELD (1 << 16)
+#define KNOWN_MOVES (1 << 18)
+#define CIRCLES_KNOWN ((1 << 21) / sizeof(struct circle) + 1)
 
 /* A local state of a process. It is reached by invisible steps, followed by one visible step if `is_heard` is set. */
 struct held {
@@ -92,6 +95,28 @@ struct ends {
     struct end of[FEW_ENDS];
 };
 
+/* A cache entry: the explored graph of a process, with the same key as `struct ends`. Its local states and edges are
+ * ranges of two pools. They are numbered from 0, and the local states contain only the new messages. */
+struct known_graph {
+    uint64_t given[MODEL_WORDS], wanted[LOCAL_WORDS];
+    uint32_t process, generation, first_held, first_move;
+    uint16_t held_count, move_count;
+};
+
+struct known_graphs {
+    uint32_t generation, held_count, move_count; /* emptying the pools starts a new generation */
+    struct known_graph entries[GRAPHS_KNOWN];
+    struct held held[KNOWN_HELD];
+    struct move moves[KNOWN_MOVES];
+};
+
+/* Everything that the steps of a process depend on, in the state that is being expanded. */
+struct inputs {
+    uint64_t given[MODEL_WORDS]; /* its local state, its deliverable messages and the fault counters */
+    uint64_t wanted[LOCAL_WORDS]; /* the bits of its row that only a visible step can set */
+    uint64_t hash;
+};
+
 struct ahead {
     enum { FOLLOWING, CIRCLES, DETOURS } doing;
     uint32_t first_held[PROCESSES + 1], first_move[PROCESSES + 1];
@@ -99,12 +124,15 @@ struct ahead {
     uint64_t varies[ROW_WORDS]; /* mask of the bits that invisible steps change */
     uint16_t shown[PROCESSES]; /* local states that processes must reach to produce the hit */
     uint32_t shown_count;
+    int has_failed; /* whether a step of the process being explored has failed */
+    struct inputs inputs[PROCESSES];
     struct graph followed, circled;
     struct detours detours;
     struct end ends[MOST_HELD];
     struct ends ends_known[ENDS_KNOWN];
     struct move views[2 * (MOST_HELD + MOST_MOVES)];
     struct circle circles[CIRCLES_KNOWN];
+    struct known_graphs graphs;
 };
 
 struct worker;

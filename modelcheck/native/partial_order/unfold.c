@@ -61,7 +61,7 @@ static void way_to_next(struct worker *w, const uint64_t *state, const uint64_t 
     unpack(state, stored);
     follow_each(w, stored);
     for (uint32_t p = 0; p < PROCESSES; p++) {
-        detours_of(&w->ahead, p, stored);
+        detours_of(&w->ahead, p);
         for (const struct end *end = w->ahead.ends, *last = end + ends_find(w, p, stored); end < last; end++) {
             successor(w, stored, p, end, found, NULL);
             if (same_words(found, next, MODEL_WORDS)) {
