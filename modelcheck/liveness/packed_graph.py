@@ -132,14 +132,22 @@ def precompile_leads_to(model: Model, claim: Property, requested: frozenset[str]
 
 
 def compile_with_goals(
-    model: Model, goals: Goals, reductions: Reductions, spec: Protocol | None = None, run: RunContext = DEFAULT_RUN
+    model: Model,
+    goals: Goals,
+    reductions: Reductions,
+    spec: Protocol | None = None,
+    run: RunContext = DEFAULT_RUN,
+    *,
+    is_long: bool = False,
 ) -> CompiledModel:
     """Compile a prepared model. If `spec` is the protocol before its preparation, their searches share a library.
 
     Raises UnsupportedModelError, CompilerNotFoundError or CompilationError.
     """
     emitted = emit(model, reductions, goals, spec)
-    library, optimizer = load_tiered(emitted.program, run.limit_optimization(QUICKLY_COMPILED))
+    library, optimizer = load_tiered(
+        emitted.program, run.limit_optimization(QUICKLY_COMPILED), expect_long_search=is_long
+    )
     declare_functions(library, "search.c")
     declare_functions(library, "liveness.c")
     return CompiledModel(Explorer(emitted, library, optimizer))
@@ -194,8 +202,8 @@ class Graph:
     def add_reachable_states(self, pause: int = 2**63) -> bool:
         """Add the states that are reachable with faults enabled, and return whether the graph has all of them.
 
-        The search pauses before it expands the state with the index `pause`, and the next call resumes there. This can
-        raise `SearchStoppedError` or `NumberOverflowError`.
+        An empty graph starts from the initial state. The search pauses before it expands the state with the index
+        `pause`, and the next call resumes there. This can raise `SearchStoppedError` or `NumberOverflowError`.
         """
         self.run(lambda: self.compiled.core.graph_reach(self.handle, pause))
         return pause >= len(self)

@@ -43,6 +43,7 @@ class LivenessTask(Generic[ResultT]):
         reductions: The reductions to use where they apply.
         native: Whether to try the compiled engine before the reference semantics.
         shares_library: Whether the prepared models have the steps of `model`, so that they can use its library.
+        is_long: Whether the searches will probably take longer than an optimized build.
     """
 
     model: Model
@@ -51,6 +52,7 @@ class LivenessTask(Generic[ResultT]):
     reductions: frozenset[str]
     native: bool
     shares_library: bool = False
+    is_long: bool = False
     start_time: float = field(default_factory=time.monotonic)
 
     @property
@@ -94,7 +96,7 @@ class LivenessTask(Generic[ResultT]):
         try:
             reductions = compute_liveness_reductions(prepared, self.reductions, limits)
             original = self.model.protocol if self.shares_library else None
-            return compile_with_goals(prepared, goals_of(claim), reductions, original, limits.run)
+            return compile_with_goals(prepared, goals_of(claim), reductions, original, limits.run, is_long=self.is_long)
         except (CompilerNotFoundError, CompilationError, UnsupportedModelError):
             return None
 

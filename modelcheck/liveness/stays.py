@@ -59,6 +59,8 @@ from oneleader.spec.protocol import Property
 FIRST_VIOLATION_SEARCH_STATES = 50_000
 """The number of expanded states at which a violation is first looked for. The search repeats each time it quadruples.
 """
+MANY_PROCESSES = 4
+"""With this many processes, the graph usually has hundreds of thousands of states."""
 
 # The search ----------------------------------------------------------------------------------------------------------
 
@@ -67,7 +69,9 @@ def check_stays(
     model: Model, claim: Property, limits: Limits, reductions: frozenset[str] = ALL, *, native: bool = True
 ) -> StaysResult:
     """Check a `stays` with a quorum. See `LivenessTask` for the arguments."""
-    task = LivenessTask(model, StaysResult(claim), limits, reductions, native)
+    task = LivenessTask(
+        model, StaysResult(claim), limits, reductions, native, is_long=sum(model.sizes) >= MANY_PROCESSES
+    )
     combined = StaysResult(claim, Reason.NO_QUORUM)
     for spared in iter_protected_quorums(model, claim):
         prepared = build_stays_model(model, claim, spared)
@@ -105,7 +109,9 @@ def _check_natively(task: LivenessTask[StaysResult], compiled: CompiledModel, li
     with open_graph(compiled, limits, symmetric=False, rebasing=False) as graph:
         seed_paths, seed_bounds = _SeedFinder(compiled, timed_claim, limits).add_seeds(graph)
         result = replace(task.blank, steady_states=len(graph))
-        for _ in graph.explore_in_stages(Phase.FAULTY, FIRST_VIOLATION_SEARCH_STATES):
+        pause, is_complete = FIRST_VIOLATION_SEARCH_STATES, not result.steady_states
+        while not is_complete:
+            is_complete, pause = graph.add_reachable_states(pause), pause * 4
             violating = np.flatnonzero(~evaluate_goal(graph, 0, result.spared[0].number))
             if len(violating):
                 trace = _build_trace(task.model, compiled, seed_paths, graph, int(violating[0]))

@@ -140,6 +140,12 @@ class Target:
     text: str
     level: str
     engine: str = ""
+    suffix: str = ".so"
+    """`.o` for the object file of an engine."""
+
+
+def make_engine_target(text: str) -> Target:
+    return Target(text, min(QUICKLY_COMPILED, MAX_LEVEL), suffix=".o")
 
 
 Steps = Generator[Process, None, Path]
@@ -206,7 +212,7 @@ def find_built(target: Target) -> Path | None:
     """Return the library of a target if it is cached. Raises CompilerNotFoundError."""
     for command in find_compilers():
         with suppress(OSError):
-            if path := library_cache.find(writable_cache(), _cache_key(target, command, ".so")):
+            if path := library_cache.find(writable_cache(), _cache_key(target, command)):
                 return path
     return None
 
@@ -253,7 +259,7 @@ def _try_compilers(target: Target, run: RunContext) -> Steps:
     failures: list[CompilationError] = []
     for command in find_compilers():
         try:
-            return (yield from _compile(target, command, ".so", run))
+            return (yield from _compile(target, command, run))
         except CompilationError as problem:
             failures.append(problem)
         except OSError as problem:
@@ -261,10 +267,10 @@ def _try_compilers(target: Target, run: RunContext) -> Steps:
     raise failures[0]
 
 
-def _compile(target: Target, command: tuple[str, ...], suffix: str, run: RunContext) -> Steps:
+def _compile(target: Target, command: tuple[str, ...], run: RunContext) -> Steps:
     """Compile a library (`.so`) or an object file (`.o`) with one compiler, unless it is cached."""
-    directory = writable_cache()
-    key = _cache_key(target, command, suffix)
+    directory, suffix = writable_cache(), target.suffix
+    key = _cache_key(target, command)
     if cached := library_cache.find(directory, key):
         return cached
     objects = [str(_compile_engine(target.engine, command, run))] if target.engine else []
@@ -288,7 +294,11 @@ def _compile(target: Target, command: tuple[str, ...], suffix: str, run: RunCont
 
 def _compile_engine(text: str, command: tuple[str, ...], run: RunContext) -> Path:
     """Return the engine's object file. This blocks, so that concurrent builds do not each compile the engine."""
-    with closing(_compile(Target(text, min(QUICKLY_COMPILED, MAX_LEVEL)), command, ".o", run)) as steps:
+    target = make_engine_target(text)
+    if run.lookahead is not None and target in run.lookahead.builds:
+        with suppress(CompilationError):  # The attempt below reports it, for this compiler.
+            run.lookahead.builds.pop(target).wait(run)
+    with closing(_compile(target, command, run)) as steps:
         try:
             while True:
                 _wait_for(next(steps), run)
@@ -297,9 +307,9 @@ def _compile_engine(text: str, command: tuple[str, ...], run: RunContext) -> Pat
             return path
 
 
-def _cache_key(target: Target, command: tuple[str, ...], suffix: str) -> str:
-    settings = (_identify_compiler(command), target.level, MAX_LEVEL, *FLAGS, *native_flags(), _describe_cpu(), suffix)
-    return hashlib.sha256("\0".join((target.text, target.engine, *settings)).encode()).hexdigest()[:32]
+def _cache_key(target: Target, command: tuple[str, ...]) -> str:
+    settings = (_identify_compiler(command), target.level, MAX_LEVEL, *FLAGS, *native_flags(), _describe_cpu())
+    return hashlib.sha256("\0".join((target.text, target.engine, *settings, target.suffix)).encode()).hexdigest()[:32]
 
 
 def _extract_error_line(output: str) -> str:

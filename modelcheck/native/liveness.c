@@ -450,8 +450,8 @@ API void graph_canonical(const struct graph *g, const uint64_t *in, uint64_t *ou
     model_canonical(in, out);
 }
 
-/* Add the states that are reachable with faults enabled. The function returns before it expands state number `pause`,
- * and the next call resumes there. Returns a status. */
+/* Add the states that are reachable with faults enabled, from the initial state if the graph is empty. The function
+ * returns before it expands state number `pause`, and the next call resumes there. Returns a status. */
 API int graph_reach(struct graph *g, uint64_t pause)
 {
     if (!g->count) {

@@ -13,7 +13,8 @@ from typing import TypeVar
 
 from oneleader.modelcheck.analysis.reductions import Reductions, compute_reductions
 from oneleader.modelcheck.base.run import Lookahead, RunContext
-from oneleader.modelcheck.native.build import Build, Target
+from oneleader.modelcheck.native.build import Build, Target, make_engine_target
+from oneleader.modelcheck.native.program import emit_engine_unit
 from oneleader.modelcheck.semantics.model import Model
 
 T = TypeVar("T")
@@ -41,6 +42,11 @@ def start_build(target: Target, run: RunContext) -> None:
     if run.lookahead is not None and not is_started(target, run):
         build = run.lookahead.builds[target] = run.lookahead.cleanup.enter_context(Build(target, run))
         build.poll()
+
+
+def start_engine_build(run: RunContext) -> None:
+    """Start compiling the engine unless it is cached. It does not depend on the spec, which can be read meanwhile."""
+    start_build(make_engine_target(emit_engine_unit()), run)
 
 
 def is_started(target: Target, run: RunContext) -> bool:

@@ -35,6 +35,9 @@ class Dimensions:
     bounds: int
 
 
+SMALL_MODEL = Dimensions(1, 1, 1, 1)
+
+
 @immutable
 class Program:
     """A model's C code, and the choice of engine code that goes with it.
@@ -76,25 +79,26 @@ class Program:
     @property
     def model_unit(self) -> str:
         """The translation unit of the model, to be linked with `engine_unit`."""
-        return _join("#define SEPARATE_ENGINE", self._capacities(), self._specialized_model, _exports())
+        return _join("#define SEPARATE_ENGINE", _capacities(self.dimensions), self._specialized_model, _exports())
 
     @property
     def shared_unit(self) -> ParameterizedCode:
         """As `model_unit`, with run-time parameters. The same code serves safety and liveness searches."""
         return parameterize(
-            _join("#define SEPARATE_ENGINE", self._capacities(), _liveness_macros(), self._model(), _exports())
+            _join(
+                "#define SEPARATE_ENGINE", _capacities(self.dimensions), _liveness_macros(), self._model(), _exports()
+            )
         )
 
     @property
     def engine_unit(self) -> str:
         """The translation unit of the engine, which reads the model's dimensions at run time."""
-        headers = map(read_c_source, ("model_code.h", "model_imports.h", "search.h"))
-        return _join(self._capacities(), _liveness_macros(), *headers, _engine(has_liveness=True))
+        return emit_engine_unit(self.dimensions)
 
     @property
     def combined_unit(self) -> str:
         """As `text`, with the data layout of the separate units, so that it can take over a search from them."""
-        return _join(self._capacities(), self.text, _exports())
+        return _join(_capacities(self.dimensions), self.text, _exports())
 
     @cached_property
     def _specialized_model(self) -> str:
@@ -110,15 +114,21 @@ class Program:
         macros = dimensions, self.macros, *self.engine_macros
         return _join(*macros, read_c_source("search.h"), read_c_source("model.h"), self.model)
 
-    def _capacities(self) -> str:
-        sizes = self.dimensions
-        return _define(
-            {
-                "STATE_CAPACITY": round_up_capacity(sizes.words, MIN_STATE_CAPACITY),
-                "PROPERTY_CAPACITY": round_up_capacity(sizes.properties, MIN_PROPERTY_CAPACITY),
-                "COVER_CAPACITY": round_up_capacity(-(-sizes.covers // 64), MIN_COVER_CAPACITY),
-            }
-        )
+
+def emit_engine_unit(dimensions: Dimensions = SMALL_MODEL) -> str:
+    """Return the translation unit of the engine. The default serves all but the largest models."""
+    headers = map(read_c_source, ("model_code.h", "model_imports.h", "search.h"))
+    return _join(_capacities(dimensions), _liveness_macros(), *headers, _engine(has_liveness=True))
+
+
+def _capacities(sizes: Dimensions) -> str:
+    return _define(
+        {
+            "STATE_CAPACITY": round_up_capacity(sizes.words, MIN_STATE_CAPACITY),
+            "PROPERTY_CAPACITY": round_up_capacity(sizes.properties, MIN_PROPERTY_CAPACITY),
+            "COVER_CAPACITY": round_up_capacity(-(-sizes.covers // 64), MIN_COVER_CAPACITY),
+        }
+    )
 
 
 def _exports() -> str:

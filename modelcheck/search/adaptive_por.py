@@ -14,6 +14,7 @@ from typing import Self
 
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS
+from oneleader.modelcheck.native.engine import SHORT_SEARCH_STATES
 from oneleader.modelcheck.native.partial_order.as_c import TOO_MUCH
 from oneleader.modelcheck.traces.shrink import SHORTENING_SECONDS, shrink_trace
 from oneleader.modelcheck.traces.trace import Trace
@@ -21,6 +22,15 @@ from oneleader.modelcheck.traces.trace import Trace
 Search = Callable[[Limits], AbstractContextManager[RunningSearch]]
 
 ABANDONED_REMARK = f"partial-order reduction was abandoned: {TOO_MUCH.name}"
+SLOW_GROWTH, FAST_GROWTH = 1.25, 2.2
+"""Ratios of the last two levels. Below the first a search is near its end, and above the second it is far from it."""
+MIN_PREDICTIVE_STATES = 10_000
+"""The number of states from which that ratio is meaningful."""
+
+
+def _measure_growth(outcome: Outcome) -> float | None:
+    is_predictive = outcome.states >= MIN_PREDICTIVE_STATES and len(outcome.levels) > 1
+    return outcome.levels[-1] / outcome.levels[-2] if is_predictive else None
 
 
 class SearchSequence:
@@ -59,6 +69,16 @@ class SearchSequence:
         self._elapsed_seconds += time.monotonic() - start
         return outcome
 
+    def _run_first_search(self, plain: Search, watch: Watch | None, max_states: int) -> Outcome:
+        """Run a plain search up to a number of states. A short one that is nearly complete gets another chance."""
+        outcome = self._run_search(plain, watch, max_states)
+        # A second plain search resumes from a checkpoint of this same run, which is not worth reporting.
+        self.resume_remarks = self._get_last().resume_remarks
+        is_short = outcome.status is Status.DEPTH and max_states <= SHORT_SEARCH_STATES
+        if is_short and (_measure_growth(outcome) or SLOW_GROWTH) < SLOW_GROWTH:
+            return self._run_search(plain, watch, 5 * max_states)
+        return outcome
+
     def _get_last(self) -> RunningSearch:
         assert self._last is not None
         return self._last
@@ -72,19 +92,19 @@ class ReducingSearch(SearchSequence):
     """A search that switches to partial-order reduction after `after` states. Use it as a context manager.
 
     `reduced` compiles the POR search. It receives the names of the properties that already have a witness, and omits
-    them.
+    them, and whether the search will probably be long.
     """
 
-    def __init__(self, plain: Search, reduced: Callable[[frozenset[str]], Search], after: int, limits: Limits) -> None:
+    def __init__(
+        self, plain: Search, reduced: Callable[[frozenset[str], bool], Search], after: int, limits: Limits
+    ) -> None:
         super().__init__(limits)
         self._plain = plain
         self._reduced = reduced
         self._after = after
 
     def run(self, watch: Watch | None = None) -> Outcome:
-        first = self._run_search(self._plain, watch, self._after)
-        # A second plain search resumes from a checkpoint of this same run, which is not worth reporting.
-        self.resume_remarks = self._get_last().resume_remarks
+        first = self._run_first_search(self._plain, watch, self._after)
         if first.status is not Status.DEPTH:
             return first
         outcome = self._run_reduced(first, watch)
@@ -104,9 +124,10 @@ class ReducingSearch(SearchSequence):
         retried without the properties for which it found witnesses.
         """
         witnesses = first.witnesses
+        is_long = (_measure_growth(first) or 0) > FAST_GROWTH
         while True:
             try:
-                reduced = self._reduced(frozenset(hit.checked.name for hit in witnesses))
+                reduced = self._reduced(frozenset(hit.checked.name for hit in witnesses), is_long)
             except STOP_ERRORS as error:
                 return replace(first, status=Status.from_error(error))
             outcome = self._run_search(reduced, watch)

@@ -19,6 +19,7 @@ from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.search import no_compiler
+from oneleader.modelcheck.search.background import BackgroundExplorer
 from oneleader.modelcheck.search.combine import build_verdict
 from oneleader.modelcheck.search.exploration import (
     RemarkCallback,
@@ -27,6 +28,7 @@ from oneleader.modelcheck.search.exploration import (
     search_liveness,
     search_safety,
 )
+from oneleader.modelcheck.search.lookahead import LARGE_SEARCH_STATES
 from oneleader.modelcheck.search.models import build_models, describe_sizes, split_proof_invariants
 from oneleader.modelcheck.search.options import EngineKind
 from oneleader.modelcheck.search.options import Options as Options
@@ -58,6 +60,7 @@ class _ModelTask:
     later_models: Sequence[Model]
     checkpoint: ExplorationCheckpoint
     earlier_run: EarlierRun | None
+    background: BackgroundExplorer | None
     safety: Exploration | None = None
 
 
@@ -72,6 +75,11 @@ def _reuse_earlier_run(task: _ModelTask, _: RunContext) -> Exploration | Reason:
     return exploration
 
 
+def _take_from_background(task: _ModelTask, run: RunContext) -> Exploration | Reason:
+    assert task.background is not None
+    return task.background.take(task.model, run) or Reason.INCONCLUSIVE
+
+
 def _check_safety(task: _ModelTask, run: RunContext) -> Exploration | Reason:
     """Search with the engine that `engines` chooses. A large search switches to `adaptive_por`.
 
@@ -79,21 +87,33 @@ def _check_safety(task: _ModelTask, run: RunContext) -> Exploration | Reason:
     """
     options = task.options.with_limits(run=run, seconds=task.max_seconds)
     exploration = report_bad_initial_state(task.model) or search_safety(task.model, options, task.on_remark)
+    if task.background is not None and _is_large_success(exploration):
+        task.background.start()
     if exploration.answer is not Answer.HOLDS or not liveness_properties(task.model):
         return exploration
     task.safety = exploration
     return Reason.INCONCLUSIVE
 
 
+def _is_large_success(exploration: Exploration) -> bool:
+    """Return whether an exploration suggests that the remaining models are needed, and are worth another process."""
+    outcome = exploration.outcome
+    if outcome is None or exploration.answer is not Answer.HOLDS or exploration.engine != "native":
+        return False
+    return outcome.reduced_after is not None or outcome.states >= LARGE_SEARCH_STATES
+
+
 def _check_liveness(task: _ModelTask, run: RunContext) -> Exploration | Reason:
     """Check each liveness property by a search. A `recovers` is also given to `Options.recovery_prover`."""
     assert task.safety is not None
-    return search_liveness(task.safety, task.options.with_run(run), task.later_models)
+    has_workers = task.background is not None and task.background.is_active  # They compile their own models.
+    return search_liveness(task.safety, task.options.with_run(run), () if has_workers else task.later_models)
 
 
 STRATEGIES: tuple[Strategy[_ModelTask, Exploration], ...] = (
     Strategy("reading the checkpoint", _load_checkpoint, applies=lambda task: task.checkpoint.found is not None),
     Strategy("looking for an earlier result", _reuse_earlier_run, applies=lambda task: task.earlier_run is not None),
+    Strategy("checking safety", _take_from_background, applies=lambda task: task.background is not None),
     Strategy("checking safety", _check_safety),
     Strategy("checking liveness", _check_liveness),
 )
@@ -122,6 +142,7 @@ def run_check(
     known: Mapping[int, Exploration] = MappingProxyType({}),
     reuse: bool = False,
     next_check: Check | None = None,
+    background: BackgroundExplorer | None = None,
 ) -> Verdict:
     """Run a check. If it is interrupted, cancelled or out of time, return the verdict so far.
 
@@ -133,6 +154,7 @@ def run_check(
         known: The results of an earlier run, by model index. These models are not explored again.
         reuse: Whether explorations that hold are stored in the cache directory, and taken from there.
         next_check: The check that the caller runs next, whose models may be compiled in the background.
+        background: The workers from `open_background`, which may have explored some of the models.
 
     Raises:
         SpecError: The check does not bound the spec, or is otherwise invalid for it.
@@ -155,12 +177,22 @@ def run_check(
                 on_remark=on_remark,
                 reuse=reuse,
                 later_models=unexplored + next_models,
+                background=background,
                 proof_seconds=max(PROOF_INVARIANT_SECONDS, 2 * (time.monotonic() - start)),
             )
             explorations.append(exploration)
             if _ends_check(exploration, run):
                 break
     return build_verdict(protocol, check, models, explorations)
+
+
+def open_background(protocol: Protocol, checks: Sequence[Check], options: Options) -> BackgroundExplorer:
+    """Return the workers for a series of checks. They start once a large model has passed its safety search."""
+    models: list[Model] = []
+    with suppress(SpecError):  # The check reports its own errors, and no later one runs.
+        for check in checks:
+            models += _plan_models(protocol, check, options)
+    return BackgroundExplorer(models, options, explore)
 
 
 def _plan_models(protocol: Protocol, check: Check, options: Options) -> list[Model]:
@@ -179,6 +211,7 @@ def explore(
     on_remark: RemarkCallback = _ignore,
     reuse: bool = False,
     later_models: Sequence[Model] = (),
+    background: BackgroundExplorer | None = None,
     proof_seconds: float = math.inf,
 ) -> Exploration:
     """Decide one model, and save a final result. `proof_seconds` limits a model that only supports a proof."""
@@ -192,6 +225,7 @@ def explore(
         later_models=later_models,
         checkpoint=ExplorationCheckpoint(model, options),
         earlier_run=EarlierRun(model, options) if reuse and is_reusable(options) else None,
+        background=background,
     )
     with allow_precompilation(options.run.labelled(describe_sizes(model))) as run:
         try:

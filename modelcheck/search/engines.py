@@ -136,10 +136,10 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
     after = choice.reduced_after if choice.reductions == ALL else None
     untimed = abstract_time(model) if _find_native_option(options) is None else None
 
-    def reduced(witnessed: frozenset[str]) -> Search:
+    def reduced(witnessed: frozenset[str], is_long: bool) -> Search:
         left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
         try:
-            return _compile_search(left, replace(reductions, partial_order=True), options)
+            return _compile_search(left, replace(reductions, partial_order=True), options, is_long=is_long)
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -188,7 +188,7 @@ def _drop_unselected_properties(model: Model) -> Model:
     return replace(model, protocol=replace(model.protocol, properties=selected))
 
 
-def _compile_search(model: Model, reductions: Reductions, options: Options) -> Search:
+def _compile_search(model: Model, reductions: Reductions, options: Options, *, is_long: bool = False) -> Search:
     """Compile a model and return a factory for its search.
 
     Raises CompilerNotFoundError, CompilationError or UnsupportedModelError.
@@ -201,7 +201,7 @@ def _compile_search(model: Model, reductions: Reductions, options: Options) -> S
         native = compile_with_checkpoints(emitted, run)
     else:
         # A model that supports a proof has few reductions and a short time limit.
-        native = compile_tiered(emitted, run, expect_long_search=model.for_proofs)
+        native = compile_tiered(emitted, run, expect_long_search=is_long or model.for_proofs)
     other_variant = add_sharding(emitted) if distribution is None else add_checkpointing(emitted)
 
     def open_search(limits: Limits) -> NativeSearch | ShardedSearch:

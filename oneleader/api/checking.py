@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from contextlib import ExitStack
 from dataclasses import replace
 from itertools import zip_longest
 from threading import Event
@@ -19,7 +20,7 @@ from oneleader.modelcheck.native.precompile import allow_precompilation
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.summary import summarize
 from oneleader.modelcheck.search.blocking_bounds import add_blocking_bounds
-from oneleader.modelcheck.search.checks import Options, run_check
+from oneleader.modelcheck.search.checks import Options, open_background, run_check
 from oneleader.modelcheck.search.engines import EngineUnavailableError
 from oneleader.modelcheck.search.iterative_bounds import DeepeningResult, format_raised_bounds, raise_bounds
 from oneleader.modelcheck.search.no_compiler import count_python_states
@@ -196,14 +197,21 @@ def run_checks(
     protocol = plan.protocol
     verdicts: list[Verdict] = []
     beyond = None
-    with allow_precompilation(run) as shared_run:
-        options = plan.options.with_run(shared_run)
+    with ExitStack() as cleanup:
+        options = plan.options.with_run(cleanup.enter_context(allow_precompilation(run)))
+        background = cleanup.enter_context(open_background(protocol, plan.checks, options))
         for check, next_check in zip_longest(plan.checks, plan.checks[1:]):
             earlier = (exploration for verdict in verdicts for exploration in verdict.explorations)
             remaining = replace(options, python_states=count_python_states(earlier))
             try:
                 verdict = run_check(
-                    protocol, check, remaining, on_remark=on_remark, reuse=is_reuse_enabled(), next_check=next_check
+                    protocol,
+                    check,
+                    remaining,
+                    on_remark=on_remark,
+                    reuse=is_reuse_enabled(),
+                    next_check=next_check,
+                    background=background,
                 )
             except EngineUnavailableError as problem:
                 raise InputError(str(problem)) from None

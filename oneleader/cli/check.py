@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from click.exceptions import Exit
 
@@ -40,6 +41,8 @@ from oneleader.modelcheck.analysis.reductions import (
     steps_commute,
 )
 from oneleader.modelcheck.base.outcome import Limits, Status
+from oneleader.modelcheck.base.run import DEFAULT_RUN, Lookahead
+from oneleader.modelcheck.native.precompile import allow_precompilation, start_engine_build
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import RemarkCallback
@@ -63,15 +66,17 @@ def run(request: CheckOptions) -> None:
     """Run the requested checks on each spec, and exit with the status of the worst verdict."""
     deadline = time.monotonic() + (math.inf if request.total_seconds is None else request.total_seconds)
     single_only = {"--trace": request.trace, "--resume": request.resume}
-    run_for_each_spec(
-        (request.spec, *request.more_specs),
-        request.as_json,
-        single_only,
-        lambda spec, emit: _run(replace(request, spec=spec), deadline, emit),
-    )
+
+    def run_spec(spec: Path, emit: Emit) -> None:
+        with allow_precompilation(DEFAULT_RUN) as early:
+            if request.engine != EngineKind.PYTHON.value and not request.sample:
+                start_engine_build(early)
+            _run(replace(request, spec=spec), deadline, early.lookahead, emit)
+
+    run_for_each_spec((request.spec, *request.more_specs), request.as_json, single_only, run_spec)
 
 
-def _run(request: CheckOptions, deadline: float, emit: Emit) -> None:
+def _run(request: CheckOptions, deadline: float, lookahead: Lookahead | None, emit: Emit) -> None:
     if request.trace is not None and (request.trace.is_dir() or not request.trace.parent.is_dir()):
         fail(
             f"--trace: cannot write to {request.trace}; expected a file in an existing directory"
@@ -89,7 +94,8 @@ def _run(request: CheckOptions, deadline: float, emit: Emit) -> None:
         options = replace(plan.options, checkpoint_directory=request.resume, distribution=distribution)
         with exit_on_error():
             on_verdict = partial(_report, request, options, remark)
-            result = run_checks(replace(plan, options=options), context.until(deadline), on_verdict, remark)
+            checks_run = replace(context.until(deadline), lookahead=lookahead)
+            result = run_checks(replace(plan, options=options), checks_run, on_verdict, remark)
         if result.beyond is not None and result.beyond.violated is not None:
             _report(request, options, remark, result.beyond.violated)
         # A counterexample in another format is for programs, so nothing else is printed with it.

@@ -1,0 +1,142 @@
+"""Explore the last models of a command in other processes, while this one works through them from the first.
+
+This is only an optimization. The results are still taken in order, and one that depends on a limit is discarded, so the
+verdict is the same as without it.
+"""
+
+from __future__ import annotations
+
+import mmap
+import signal
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, nullcontext, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Self
+
+from oneleader.modelcheck.base.memory import get_default_memory_limit
+from oneleader.modelcheck.base.outcome import Status
+from oneleader.modelcheck.base.run import POLL_INTERVAL_SECONDS, RunContext
+from oneleader.modelcheck.checkpoint.serialization import read, serialize
+from oneleader.modelcheck.liveness.check import can_use_second_process
+from oneleader.modelcheck.search.options import Options
+from oneleader.modelcheck.search.verdict import Answer, Exploration
+from oneleader.modelcheck.semantics.model import Model
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
+
+MAX_WORKERS = 3
+MEMORY_DIVISOR = 4
+"""The workers share this part of the default memory limit, which is what that limit leaves free."""
+PROGRESS_BYTES = 256
+FREE, CLAIMED = 0, 1
+
+
+class BackgroundExplorer:
+    """The workers that explore `models` with `explore`. Leaving its `with` block stops them."""
+
+    def __init__(self, models: Sequence[Model], options: Options, explore: Callable[[Model, Options], Exploration]):
+        # The time limit of a model that supports a proof depends on the earlier models.
+        self._models = [model for i, model in enumerate(models) if not model.for_proofs and model not in models[:i]]
+        self._options = options
+        self._explore = explore
+        self._cleanup = ExitStack()
+        # Forked processes share these. If two of them claim a model at once, they only duplicate the work.
+        self._claims = mmap.mmap(-1, len(self._models) + 1)
+        self._progress = mmap.mmap(-1, (len(self._models) + 1) * PROGRESS_BYTES)
+        self._futures: dict[int, Future[Any]] = {}
+        self._is_started = False
+        self.is_active = False
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._claims[:] = bytes([CLAIMED]) * len(self._claims)
+        with self._claims, self._progress:
+            self._cleanup.close()
+
+    def start(self) -> None:
+        """Start the workers, unless that was tried before, no model is left, or the options do not allow it."""
+        was_started, self._is_started = self._is_started, True
+        unclaimed = [index for index in range(len(self._models)) if self._claims[index] == FREE]
+        if was_started or not unclaimed or not _allows_workers(self._options):
+            return
+        # These modules are imported late because most checks start no process.
+        from multiprocessing import current_process
+
+        from oneleader.modelcheck.base.executor import call_worker, process_pool
+
+        if current_process().daemon:  # A worker of `multiprocessing.Pool` may not have children.
+            return
+        count = min(self._options.limits.threads - 1, len(unclaimed), MAX_WORKERS)
+        memory_bytes = get_default_memory_limit() // MEMORY_DIVISOR // count
+        with suppress(OSError, NotImplementedError):  # The system refuses to fork, or has no semaphores.
+            pool = self._cleanup.enter_context(
+                process_pool(count, lambda: nullcontext(self._work), stop_signal=signal.SIGINT)
+            )
+            self._futures = {index: pool.submit(call_worker, (index, memory_bytes)) for index in reversed(unclaimed)}
+            self.is_active = True
+
+    def take(self, model: Model, run: RunContext) -> Exploration | None:
+        """Wait for the result of a model, or return None if the caller must explore it. Raises like `run.check`."""
+        if model not in self._models:
+            return None
+        index = self._models.index(model)
+        was_claimed, self._claims[index] = self._claims[index] == CLAIMED, CLAIMED
+        if (future := self._futures.pop(index, None)) is None or not was_claimed:
+            return None
+        from concurrent.futures import wait
+
+        shown = ""
+        while not wait([future], POLL_INTERVAL_SECONDS).done:
+            run.check()
+            if (line := self._read_progress(index)) != shown:
+                self._options.run.report(shown := line)
+        # After an error, the caller repeats the exploration, and reports the error if it recurs.
+        result = None if future.exception() else future.result()
+        return None if result is None else read(result, _list_shared(model))
+
+    def _read_progress(self, index: int) -> str:
+        line = self._progress[index * PROGRESS_BYTES : (index + 1) * PROGRESS_BYTES]
+        return line.rstrip(b"\0").decode(errors="ignore")
+
+    def _work(self, task: tuple[int, int]) -> object:
+        """Explore a model in a worker, and return its serialized result if that is final."""
+        index, memory_bytes = task
+
+        def report(line: str) -> None:
+            padded = line.encode()[:PROGRESS_BYTES].ljust(PROGRESS_BYTES, b"\0")
+            self._progress[index * PROGRESS_BYTES : (index + 1) * PROGRESS_BYTES] = padded
+
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # Unwinding stops the compilers.
+        try:
+            if self._claims[index] == CLAIMED:
+                return None
+            self._claims[index] = CLAIMED
+            run = replace(self._options.run, report=report, lookahead=None)
+            model = self._models[index]
+            exploration = self._explore(model, self._options.with_limits(run=run, memory_bytes=memory_bytes))
+            return serialize(exploration, _list_shared(model)) if _is_final(exploration) else None
+        finally:
+            signal.signal(signal.SIGINT, signal.SIG_IGN)
+
+
+def _allows_workers(options: Options) -> bool:
+    """Return whether a check is an exhaustive search in memory, with no limit that the workers would have to share."""
+    is_in_memory = options.checkpoint_directory is None and options.distribution is None and options.sampling is None
+    is_unlimited = not options.limits.memory_bytes and options.run.seconds_left == float("inf")
+    return is_in_memory and is_unlimited and can_use_second_process(options.limits)
+
+
+def _list_shared(model: Model) -> tuple[object, ...]:
+    return (model, model.protocol, *model.protocol.properties)
+
+
+def _is_final(exploration: Exploration) -> bool:
+    """Return whether more memory would not change an exploration."""
+    outcome = exploration.outcome
+    if outcome is None or outcome.status not in (Status.EXHAUSTED, Status.VIOLATION):
+        return False
+    has_all_liveness = not any(result.reached_limit for result in exploration.liveness)
+    return has_all_liveness and (exploration.answer is not Answer.VIOLATED or exploration.has_shortest_run)
