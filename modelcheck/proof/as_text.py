@@ -11,6 +11,7 @@ from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
@@ -69,6 +70,7 @@ def describe_proof(
         yield from format_section("Next step", _list_next_steps(proof, failure))
         if failure is not None and failure.suggestion is not None:
             yield from _describe_suggestion(proof.original, failure.suggestion)
+        yield from describe_lease_templates(proof)
     yield _state_verdict(proof, failure)
 
 
@@ -266,7 +268,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
             continue
         if not part.is_part_proved and part.original.timed and (part.was_out_of_time or part.unproved):
-            yield "The search finds no clauses about clocks. For examples, run `oneleader specs lease --copy FILE`."
+            yield from iter_clock_advice(part)
         elif not part.is_part_proved and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."
             if failure is None or failure.suggestion is None:

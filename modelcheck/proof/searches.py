@@ -83,7 +83,7 @@ class Search:
             UnprovableError: The search does not support the spec.
             OutOfTimeError: The search has used up its time.
         """
-        protocol = declare_majorities(attempts.protocol)
+        protocol = _drop_delay(declare_majorities(attempts.protocol))
         without = self.assumptions.without
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
@@ -120,7 +120,7 @@ def has_variable_arithmetic(attempts: Attempts) -> bool:
 
 def check_searchable(attempts: Attempts, run: RunContext) -> Reason:
     """Encode the steps as every search would after its sampling, and record if that is impossible."""
-    protocol = declare_majorities(attempts.protocol)
+    protocol = _drop_delay(declare_majorities(attempts.protocol))
     setting = make_setting(protocol, FIRST_SIZE, attempts.assumptions)
     setting = replace(setting, protocol=reduce_pair_token(setting.protocol) or setting.protocol)
     try:
@@ -147,9 +147,9 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     if not (network.is_growing_set or may_weaken):
         frames = replace(frames, assumptions=assumptions, is_for_any_network=True)
     if protocol.timing is not None and protocol.timing.delay is not None:
-        return short[:1]  # It reports that no search supports a `delay`.
-    if has_lease(protocol, assumptions):
-        return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
+        return [frames]
+    if _has_lease(protocol, assumptions):
+        return [frames] if network.is_growing_set else [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
     if frames.is_for_any_network and not protocol.timed:
         return [*short, *longer]
     if is_relational(declare_majorities(protocol)):
@@ -157,7 +157,12 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
 
 
-def has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
+def _drop_delay(protocol: Protocol) -> Protocol:
+    """Let messages take any time. No clause can mention their age, and what holds for any delay holds for a limit."""
+    return protocol if protocol.timing is None else replace(protocol, timing=replace(protocol.timing, delay=None))
+
+
+def _has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
     """Return whether a spec has timers that clauses can compare."""
     return protocol.timed and bool(list_timer_pairs(make_setting(protocol, FIRST_SIZE, assumptions).protocol))
 

@@ -53,6 +53,8 @@ def suggest_clauses(failure: ProofFailure, options: ProofOptions, run: RunContex
     gap, trace = failure.gap, failure.trace
     if gap is None or trace is None or not gap.part.original.checks or not gap.part.is_searchable:
         return None
+    if options.search and gap.part.original.timed:  # The search has tried more, and `lease_advice` has templates.
+        return None
     run.report(f"looking for the clauses that {gap.broken} needs")
     # The proof may assume a weaker network, on which other clauses about messages are true.
     network = resolve_assumptions(gap.part.original, options.network, options.faults).network

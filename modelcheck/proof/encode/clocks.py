@@ -5,7 +5,7 @@ from __future__ import annotations
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import quantify_with_expansion
 from oneleader.modelcheck.proof.encode.flags import is_paused, may_receive
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, fresh_variable
+from oneleader.modelcheck.proof.encode.setting import Setting, View, fresh_variable
 from oneleader.modelcheck.proof.encode.units import Changes, IntermediateState
 from oneleader.spec.protocol import Clocks, Message, PauseClock, TimerClock
 
@@ -52,8 +52,6 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[logic.Term, 
     All clocks advance together. A tick is disabled while a running process has a timer that is due, a deliverable
     message is at its delay limit, or a pause must end. A clock saturates at its maximum, because no condition tests for
     more.
-
-    Raises UnprovableError for a message delay with any number of processes.
     """
     guards: list[logic.Term] = []
     changes = Changes()
@@ -66,8 +64,6 @@ def encode_tick(before: IntermediateState, clocks: Clocks) -> tuple[logic.Term, 
         guards.append(setting.every(clock.kind, lambda p, c=clock: _may_wait(before, c, p)))  # type: ignore[misc]
         changes[f"{clock.kind}.{clock.variable}"] = lambda a, c=clock: _advance_clock(before, c, a[0])  # type: ignore[misc]
     if clocks.delay is not None:
-        if setting.any_number:
-            raise UnprovableError("a message `delay` with any number of processes", clocks.timing.span)
         for message in setting.protocol.messages:
             guards.append(_may_stay_in_flight(before, message, clocks.delay))
             changes[f"sent/{message.name}"] = lambda a, m=message: _age_message(before, m, clocks.delay, a)  # type: ignore[misc]
@@ -124,11 +120,10 @@ def _age_message(
     """Return the formula that a message is in flight after a tick: it was a tick younger, or already at the limit."""
     *others, age = arguments
     symbol = f"sent/{message.name}"
-    younger = before.view(symbol, (*others, logic.arithmetic("-", age, logic.number(1))))
-    as_old = before.view(symbol, (*others, age))
+    # The numbers of a proof for any size have no subtraction, so each age is a separate case.
     return logic.disjunction(
-        (
-            logic.conjunction((logic.at_most(logic.number(1), age), younger)),
-            logic.conjunction((logic.equal(age, logic.number(delay)), as_old)),
+        logic.conjunction(
+            (logic.equal(age, logic.number(min(old + 1, delay))), before.view(symbol, (*others, logic.number(old))))
         )
+        for old in range(delay + 1)
     )

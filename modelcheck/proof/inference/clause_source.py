@@ -45,6 +45,7 @@ class ClauseSource(ABC):
         sample_count: The number of sampled states.
         ranks: The ranks of its clauses and lemmas and of the properties, in ascending order.
         sizes: The sizes of the first small worlds.
+        violated: A property that it has found to be false in a sampled state, which makes the search futile.
     """
 
     templates: Sequence[object]
@@ -52,6 +53,7 @@ class ClauseSource(ABC):
     sample_count: int
     ranks: Sequence[Rank]
     sizes: Sequence[int] = (FIRST_SIZE, SINGLE_PROCESS)
+    violated: str | None = None
 
     @abstractmethod
     def list_numbers(self, size: int) -> Sequence[int]:

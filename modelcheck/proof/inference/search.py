@@ -95,6 +95,9 @@ class InvariantSearch:
 
     def find_invariant(self) -> Invariant | None:
         """Return an invariant that is inductive in the small worlds, or None if some property could not be proved."""
+        if (violated := self._backward.source.violated) is not None:
+            self._run.report(f"{violated} does not hold if messages may be delayed, duplicated and reordered")
+            return None
         return self._search(list(map(_Stage, self._backward.source.sizes)), drops_redundant=not self._is_consensus)
 
     def repair_invariant(self, invariant: Invariant, size: int, failed: Collection[ProofGoal]) -> Invariant | None:

@@ -6,14 +6,16 @@ from pathlib import Path
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import prove as driver
-from oneleader.modelcheck.proof.attempts import make_setting
+from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frames import build_frames
 from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.lease_advice import format_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -30,6 +32,8 @@ BROKEN = {
     "lock_server": ("ready: bool = false", "ready: bool = true"),
     "read_lease": ("on start:\n    promised := true", "on start:\n    promised := false"),
     "renewed_lease": ("reset lease since probe", "reset lease"),
+    "follower_lease": ("t < term or loyal or state", "t < term or state"),
+    "watched_record": ("reset safe since sent", "reset safe"),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }
@@ -103,7 +107,7 @@ def test_terms_are_not_compared_with_round_numbers():
 
 def test_lease_gets_no_slow_search():
     protocol = load("paxos_lease")
-    assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None, 0]
+    assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None]
 
 
 @pytest.mark.slow
@@ -133,3 +137,45 @@ def test_lease_without_a_delay_is_proved_on_the_weakest_network():
     proof = prove(load("paxos_lease", ("faults:", "network: loss\nfaults:")), PATIENT)
     assert proof.proved
     assert proof.network == WEAKEST_NETWORK
+
+
+@pytest.mark.slow
+def test_lease_that_does_not_rely_on_its_delay_is_proved_for_any_size():
+    protocol = load("quorum_lease", ("drift 1 in 100", "drift 1 in 100, delay 100 ms"), (", duplication", ""))
+    assert prove(protocol, replace(PATIENT, sizes=(None,))).proved
+
+
+@pytest.mark.slow
+def test_search_stops_at_once_if_a_lease_relies_on_its_delay():
+    protocol = api.load("shedlock")
+    lines = []
+    assert not prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)).proved
+    assert any(line.startswith("one_runs does not hold") for line in lines)
+
+
+def fill_templates(protocol):
+    text = format_lease_templates(make_unattempted_proof(protocol, PATIENT))
+    conditions = {"holding": "h.holding", "collecting": "h.asking", "promised": "g.bound and g.promised == h"}
+    for placeholder, condition in conditions.items():
+        text = text.replace(f"<{placeholder}>", condition)
+    return api.parse(protocol.source.text + text)
+
+
+def test_templates_use_the_names_of_the_spec():
+    protocol = load("quorum_lease")
+    clauses = {claim.name: show(claim.expression) for claim in fill_templates(protocol).properties[2:]}
+    assert len(clauses) == 4
+    assert "g.elapsed(promise) <= h.elapsed(asked)" in clauses["grant_is_covered"]
+
+
+@pytest.mark.slow
+def test_filled_templates_are_invariants():
+    protocol = fill_templates(load("quorum_lease"))
+    assert prove(protocol, replace(PATIENT, sizes=(3,))).proved
+
+
+def test_advice_names_the_pause_that_keeps_clocks_from_being_compared():
+    proof = make_unattempted_proof(load("lock_server"), PATIENT)
+    assert not format_lease_templates(proof)
+    assert "without pause" in " ".join(iter_clock_advice(proof))
+    assert "without pause:" in format_lease_templates(proof.restricted[0])

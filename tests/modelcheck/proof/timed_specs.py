@@ -167,4 +167,3 @@ SPECS = {
     "delay_duplication": DELAY.format(network="loss, duplication", faults="pause of node up to 1"),
 }
 """By name."""
-WITH_DELAY = tuple(name for name in SPECS if name.startswith("delay"))

@@ -116,13 +116,21 @@ def _iter_roles(fact: Fact, send: Effect, fields: frozenset[Local]) -> Iterator[
 
 
 def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
-    """Return the timers of a message's receiver that are outlasted by a timer that is reset with this send."""
-    return [
-        pair.lease
-        for pair in list_timer_pairs(protocol)
-        for grant in list_grants(protocol, pair.promise)
-        if grant.span == send.statement.span and protocol.message(grant.message).receiver == pair.lease.kind
-    ]
+    """Return the timers that may rely on a message: its sender's promise outlasts them, or it starts a lease.
+
+    The latter applies if contenders time a lease themselves, so that the sender makes no promise.
+    """
+    assert isinstance(send.statement, Send | Broadcast)
+    message = protocol.message(send.statement.message)
+    pairs = [pair for pair in list_timer_pairs(protocol) if pair.lease.kind == message.receiver]
+    receivers = tuple(item for item in protocol.handlers if getattr(item.event, "message", None) == message.name)
+    starts_lease = any(resets(protocol, receivers, pair.lease) for pair in pairs)
+    leases = []
+    for pair in pairs:
+        grants = [grant.span for grant in list_grants(protocol, pair.promise)]
+        if send.statement.span in grants or (starts_lease and not grants):
+            leases.append(pair.lease)
+    return leases
 
 
 def _count_flags(fact: Fact, send: Effect, tested: Sequence[frozenset[Local]]) -> int:

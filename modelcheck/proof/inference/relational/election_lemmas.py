@@ -18,6 +18,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
 )
 from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
@@ -32,7 +33,7 @@ from oneleader.spec.traversal import (
     substitute_self,
     walk_nodes,
 )
-from oneleader.spec.types import BOOL, kind_of
+from oneleader.spec.types import BOOL, NAT, kind_of
 
 VOTER_IDENTITY = -2700
 """The identity of the variable that ranges over the members of a quorum."""
@@ -171,6 +172,16 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
             yield Lemma(
                 expression, "leader was appointed", f"every past or present leader was sent a {message.declared_name}"
             )
+
+
+def iter_deadline_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield lemmas stating that a timer fires in time, if its clock has room to count further."""
+    for fact in (fact for fact in list_fact_types(protocol) if fact.form is Form.PROCESS):
+        for column in fact.columns:
+            if isinstance(column.type, ClockType) and (clock := column.type.clock).longest < clock.top:
+                in_time = ir.Compare(ir.Comparison.LESS_EQUAL, column, ir.Constant(clock.longest, NAT))
+                role = f"the {clock.timer} timer is never overdue"
+                yield Lemma(make_universal_implication([fact], [], in_time), f"{clock.timer} fires in time", role)
 
 
 def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:

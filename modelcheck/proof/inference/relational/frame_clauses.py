@@ -7,7 +7,7 @@ last resort, because most of them hold only in the samples.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import islice, product
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -23,24 +23,29 @@ from oneleader.modelcheck.proof.inference.clause_source import (
 from oneleader.modelcheck.proof.inference.generalization import KnownRows, iter_bits, iter_hitting_sets, pack_rows
 from oneleader.modelcheck.proof.inference.pair_tokens import mentions_past_leaders
 from oneleader.modelcheck.proof.inference.relational import lemmas
+from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
-from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_constant_lemmas, iter_quorum_lemmas
+from oneleader.modelcheck.proof.inference.relational.election_lemmas import (
+    iter_constant_lemmas,
+    iter_deadline_lemmas,
+    iter_quorum_lemmas,
+)
 from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_backer_lemmas
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
-from oneleader.modelcheck.proof.inference.relational.long_walks import sample_long_walks
+from oneleader.modelcheck.proof.inference.relational.long_walks import sample_branching_walks, sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import iter_round_lemmas, list_rounds
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models
-from oneleader.modelcheck.proof.inference.small_state import State
+from oneleader.modelcheck.proof.inference.small_state import State, quantify_over_self
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.parallel import map_distributed
 from oneleader.modelcheck.semantics import model as semantics
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import MessageQuantification, Protocol, Quantifier
+from oneleader.spec.protocol import MessageQuantification, PropertyKind, Protocol, Quantifier
 from oneleader.spec.traversal import find_nodes
 
 MAX_CLAUSES_PER_FRAME = 4
@@ -60,15 +65,17 @@ class Effort:
         steps_by_size: The number of random steps to sample at each size.
         largest_number: The limit on the largest number of a small world.
         lemma_samples: The number of sampled states used to refute lemmas. The small worlds refute the rest.
+        walk: Samples the states of a model in some number of steps.
     """
 
     steps_by_size: Mapping[int, int]
     largest_number: int
     lemma_samples: int
+    walk: Callable[[semantics.Model, int], Iterator[semantics.State]] = sample_long_walks
 
 
 ELECTION_EFFORT = Effort({1: 20, 2: 200, 3: 1200, 4: 800, 5: 200}, 3, 12)
-ROUND_EFFORT = Effort({1: 40, 2: 1500, 3: 4000, 4: 1200, 5: 300}, 3, 12)
+ROUND_EFFORT = Effort({1: 40, 2: 1000, 3: 6000, 4: 2000, 5: 500}, 3, 40, sample_branching_walks)
 """The effort for specs that grant leases or confirm a leader in rounds, whose interesting states come late."""
 CONSENSUS_EFFORT = Effort({1: 50, 2: 500, 3: 2500, 4: 3000, 5: 1000}, 9, 30)
 """The effort for specs with Paxos-like acceptors, whose invariants relate several ballots."""
@@ -112,8 +119,11 @@ class FrameClauses(ClauseSource):
             for frame in build_frames(protocol, has_rounds=self._effort is ROUND_EFFORT)
             if has_history or all(fact.form is not Form.LED for fact in frame.facts)
         ]
-        self._samples = _sample_states(settings, self._effort.steps_by_size, run)
+        prefers_messages = self._effort is ROUND_EFFORT and not tolerates_loss
+        self._indirect = {frame for frame in frames if prefers_messages and _relates_collected(frame)}
+        self._samples = _sample_states(settings, self._effort, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
+        self.violated = _find_violated(protocol, samples) if protocol.timed else None
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
         self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
@@ -142,6 +152,8 @@ class FrameClauses(ClauseSource):
         facts = part.frame.facts
         if part.is_generalized:
             rank = Rank.GENERALIZED
+        elif part.frame in self._indirect:
+            rank = Rank.FAR
         elif len(facts) == 1:
             rank = Rank.NEAR if length < 3 else Rank.JOINED
         else:
@@ -217,6 +229,23 @@ def is_relational(protocol: Protocol) -> bool:
     return (protocol.leader is not None and counts_votes) or lemmas.has_paxos_acceptors(protocol)
 
 
+def _relates_collected(frame: Frame) -> bool:
+    """Return whether a frame relates a collected process to a fact other than a process.
+
+    Such a clause usually follows from one about the message that the process has sent.
+    """
+    is_collected = any(fact.form is Form.MEMBER and not is_ghost(fact.declared_name) for fact in frame.facts)
+    return is_collected and len(frame.facts) > 1 and all(fact.form is not Form.PROCESS for fact in frame.facts)
+
+
+def _find_violated(protocol: Protocol, samples: Sequence[Sample]) -> str | None:
+    for claim in (claim for claim in protocol.properties if claim.kind is PropertyKind.SAFETY):
+        condition = quantify_over_self(claim.expression, claim.about)
+        if not all(evaluate(condition, sample.scope) for sample in samples):
+            return claim.name
+    return None
+
+
 def _needs_message(lemma: lemmas.Lemma) -> bool:
     return any(item.quantifier is Quantifier.EXISTS for item in find_nodes(lemma.expression, MessageQuantification))
 
@@ -225,13 +254,12 @@ def _fits_in_tables(sample: Sample) -> bool:
     return all(abs(number) < TABLE_NUMBER_LIMIT for number in sample.numbers)
 
 
-def _sample_states(
-    settings: Mapping[int, Setting], steps_by_size: Mapping[int, int], run: RunContext
-) -> dict[int, list[Sample]]:
+def _sample_states(settings: Mapping[int, Setting], effort: Effort, run: RunContext) -> dict[int, list[Sample]]:
+    steps_by_size = effort.steps_by_size
     models = {size: sample_initial_models(setting) for size, setting in settings.items()}
 
     def walk_size(size: int) -> list[list[semantics.State]]:
-        return [list(sample_long_walks(model, steps_by_size[size] // len(models[size]) + 1)) for model in models[size]]
+        return [list(effort.walk(model, steps_by_size[size] // len(models[size]) + 1)) for model in models[size]]
 
     sizes = sorted(settings, key=lambda size: -steps_by_size[size])
     return {
@@ -252,8 +280,12 @@ def _generate_lemmas(
         unchecked, mined = _generate_consensus_lemmas(protocol, build_tables(protocol, busy))
     else:
         inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort is ROUND_EFFORT))
-        unchecked = [*iter_quorum_lemmas(protocol, inclusions), *iter_constant_lemmas(protocol)]
-        unchecked += iter_backer_lemmas(protocol) if list_timer_pairs(protocol) else iter_round_lemmas(protocol)
+        unchecked = [*(iter_backer_lemmas if list_timer_pairs(protocol) else iter_round_lemmas)(protocol)]
+        unchecked += [
+            *iter_deadline_lemmas(protocol),
+            *iter_quorum_lemmas(protocol, inclusions),
+            *iter_constant_lemmas(protocol),
+        ]
         mined = [inclusion.lemma for inclusion in inclusions]
     return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
 

@@ -217,7 +217,8 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
             and first_fact.bound[1].type == second_fact.bound[0].type
         ):
             joins.append(1)
-        if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later):
+        is_rival = protocol.timed and not joins and _may_be_rivals(first_fact, second_fact)
+        if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later or is_rival):
             joins.append(None)
         frames += [make_frame((first_fact, second_fact), joined) for joined in joins]
     if has_rounds:
@@ -225,6 +226,12 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
     if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
         raise UnprovableError("this many variables and message fields")
     return tuple(frame for frame in frames if frame.literals)
+
+
+def _may_be_rivals(first: Fact, second: Fact) -> bool:
+    """Return whether a lease or a token of a client may exclude a message that has a different type of sender."""
+    is_held = any(fact.is_current_grant or fact.form is Form.LED for fact in (first, second))
+    return is_held and {first.form, second.form} <= {Form.MESSAGE, Form.LED}
 
 
 def _drop_unrelated_numbers(protocol: Protocol, frame: Frame) -> Frame:

@@ -37,11 +37,13 @@ class TimerPair:
 def list_timer_pairs(protocol: Protocol) -> tuple[TimerPair, ...]:
     """Return the pairs of timers of a protocol with clock variables. The result is empty for any other protocol."""
     clocks = [clock for clock in protocol.clocks.timers if _is_comparable(protocol, clock)] if protocol.clocks else []
-    return tuple(
+    pairs = [
         TimerPair(promise, lease, _list_offsets(protocol, promise, lease, clocks))
         for promise, lease in permutations(clocks, 2)
-        if promise.shortest > lease.longest and list_grants(protocol, promise) and _is_deadline(protocol, lease)
-    )
+        if promise.shortest > lease.longest and _is_deadline(protocol, lease)
+    ]
+    granted = tuple(pair for pair in pairs if list_grants(protocol, pair.promise))
+    return granted or tuple(pair for pair in pairs if _is_watching(protocol, pair.promise))
 
 
 def list_compared_clocks(protocol: Protocol, kind: str) -> list[TimerClock]:
@@ -81,6 +83,12 @@ def restore_elapsed(expression: ir.Expression) -> ir.Expression:
 
     restored: ir.Expression = transform_tree(expression, restore)
     return restored
+
+
+def _is_watching(protocol: Protocol, clock: TimerClock) -> bool:
+    """Return whether a timer starts when a message arrives, as when a contender waits for a lease record to expire."""
+    receivers = (item for item in protocol.handlers if item.kind == clock.kind and isinstance(item.event, ir.OnMessage))
+    return resets(protocol, tuple(receivers), clock) and not _list_sources(protocol, clock.kind, clock.timer)
 
 
 def _is_comparable(protocol: Protocol, clock: TimerClock) -> bool:

@@ -6,7 +6,10 @@ A uniform choice from that set rarely picks an undelivered message, so the walk 
 from __future__ import annotations
 
 import random
+from collections import Counter
 from collections.abc import Iterator
+from itertools import product
+from typing import NamedTuple
 
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, packet_order
 from oneleader.modelcheck.semantics.reference import (
@@ -15,9 +18,14 @@ from oneleader.modelcheck.semantics.reference import (
     iter_candidate_steps,
     take_initial_step,
 )
+from oneleader.spec.types import BoolType, EnumType, NatType
 
-MAX_WALK_STEPS, MAX_TIMED_WALK_STEPS = 80, 160
-"""The maximum number of steps in one walk, without and with clocks."""
+MAX_WALK_STEPS = 80
+"""The maximum number of steps in one walk."""
+MAX_BRANCH_STEPS = 24
+"""The maximum number of steps in a walk that continues from a rare state."""
+MAX_BRANCH_MESSAGES = 12
+"""The most messages per process in a state from which a walk continues. More would make the samples slow to use."""
 SAMPLE_STRIDE = 4
 """Only every Nth state is sampled, because consecutive states are similar."""
 REDELIVERY_PROBABILITY = 0.05
@@ -31,22 +39,65 @@ LEAP_PROBABILITY = 0.25
 """The probability that a local step of a timed walk first lets several ticks pass."""
 
 
+class _Position(NamedTuple):
+    state: State
+    undelivered: tuple[Packet, ...]
+
+
 def sample_long_walks(model: Model, steps: int) -> Iterator[State]:
     """Yield a deterministic sample of the states that random walks visit in about `steps` steps."""
     rng = random.Random(0)
     start = take_initial_step(model).state
     while start is not None and steps > 0:
-        visited = list(_walk(model, start, rng))
+        visited = [position.state for position in _walk(model, _begin_at(start), MAX_WALK_STEPS, rng)]
         steps -= len(visited)
         yield from visited[::-SAMPLE_STRIDE]
 
 
-def _walk(model: Model, state: State, rng: random.Random) -> Iterator[State]:
+def sample_branching_walks(model: Model, steps: int) -> Iterator[State]:
+    """Yield a deterministic sample like `sample_long_walks`, but continue each walk from a rarely seen situation.
+
+    A walk from the initial state seldom gets as far as a second election after a round has confirmed the first leader.
+    """
+    rng = random.Random(0)
+    start = take_initial_step(model).state
+    if start is None:
+        return
+    visits: Counter[object] = Counter()
+    positions: dict[object, _Position] = {None: _begin_at(start)}
+    while steps > 0:
+        (chosen,) = rng.choices(list(positions), [1 / (1 + visits[situation]) ** 2 for situation in positions])
+        visits[chosen] += 1
+        for at, position in enumerate(_walk(model, positions[chosen], MAX_BRANCH_STEPS, rng)):
+            steps -= 1
+            situations = dict.fromkeys(_iter_situations(model, position.state), position)
+            if at % SAMPLE_STRIDE == SAMPLE_STRIDE - 1 or not situations.keys() <= visits.keys():
+                yield position.state
+            visits.update(situations.keys())
+            if len(position.state.packets) <= MAX_BRANCH_MESSAGES * sum(model.sizes):
+                positions |= {situation: position for situation in situations if situation not in positions}
+
+
+def _iter_situations(model: Model, state: State) -> Iterator[object]:
+    """Yield the flags and roles of each pair of processes, with the order of their numbers."""
+    for kind, processes in zip(model.protocol.kinds, state.processes, strict=True):
+        modes = [at for at, variable in enumerate(kind.variables) if isinstance(variable.type, BoolType | EnumType)]
+        numbers = [at for at, variable in enumerate(kind.variables) if isinstance(variable.type, NatType)]
+        for first, second in product((process.values for process in processes), repeat=2):
+            order = tuple((first[at] > second[at]) - (first[at] < second[at]) for at in numbers)
+            yield kind.name, tuple((first[at], second[at]) for at in modes), order
+
+
+def _begin_at(state: State) -> _Position:
+    return _Position(state, tuple(sorted(state.packets, key=packet_order)))
+
+
+def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Iterator[_Position]:
     local_step_rate = rng.uniform(0.1, 0.5)
     recency_bias = rng.random()
-    undelivered = sorted(state.packets, key=packet_order)
-    yield state
-    for _ in range(MAX_WALK_STEPS if model.protocol.clocks is None else MAX_TIMED_WALK_STEPS):
+    state, undelivered = start.state, list(start.undelivered)
+    yield start
+    for _ in range(steps):
         arriving: list[Packet] = []
         if state.packets and rng.random() < REDELIVERY_PROBABILITY:
             arriving = [rng.choice(sorted(state.packets, key=packet_order))]
@@ -66,7 +117,7 @@ def _walk(model: Model, state: State, rng: random.Random) -> Iterator[State]:
             if taken.state is not None and taken.state != narrowed:
                 undelivered += [packet for packet in taken.sent if packet not in state.packets]
                 state = taken.state._replace(packets=state.packets | taken.state.packets)
-                yield state
+                yield _Position(state, tuple(undelivered))
                 break
         else:
             if not undelivered and not arriving:

@@ -13,7 +13,7 @@ from oneleader.modelcheck.semantics.model import State, StepKind
 from oneleader.modelcheck.semantics.reference import attempt_all_steps, take_initial_step
 from tests.modelcheck.proof.encode.concrete_view import Evaluation, state_of_tables
 from tests.modelcheck.proof.encode.steps_support import encoded
-from tests.modelcheck.proof.timed_specs import SPECS, WITH_DELAY
+from tests.modelcheck.proof.timed_specs import SPECS
 from tests.properties.relation_support import Encoded, compared, states_of, tables_for, walked
 
 TIME = {StepKind.TICK, StepKind.PAUSE, StepKind.RESUME}
@@ -42,19 +42,11 @@ def any_states(found: Encoded) -> set[State]:
     return passed_through(found) | {state for seed in range(8) for state in states_of(replace(found, seed=seed), 4)}
 
 
-def is_covered(name: str, form: str) -> bool:
-    return form != "any number" or name not in WITH_DELAY
-
-
 @pytest.mark.slow_beyond(2)
 @every_spec
 @in_every_form
 def test_timed_transition_relation_matches_reference(name: str, form: str) -> None:
     found = formed(name, form)
-    if not is_covered(name, form):
-        with pytest.raises(UnprovableError, match="a message `delay`"):
-            _ = found.units
-        return
     seen: set[StepKind] = set()
     expected: set[StepKind] = set()
     for state in sorted(any_states(found), key=repr):
@@ -89,8 +81,6 @@ def agree(found: Encoded, states: set[State]) -> None:
 @every_spec
 @in_every_form
 def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> None:
-    if not is_covered(name, form):
-        pytest.skip("a message delay cannot be encoded for any number of processes")
     found = formed(name, form)
     setting = found.setting
     view, _ = initial_view(found.meant)
@@ -112,8 +102,6 @@ def test_initial_state_and_assumptions_match_reference(name: str, form: str) -> 
 @every_spec
 @in_every_form
 def test_encoded_property_matches_reference(name: str, form: str) -> None:
-    if not is_covered(name, form):
-        pytest.skip("a message delay cannot be encoded for any number of processes")
     found = formed(name, form)
     answers = set()
     for state in any_states(found):
