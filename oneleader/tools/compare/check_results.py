@@ -69,6 +69,9 @@ def check_size(protocol: Protocol, row: Row, sizes: tuple[int, ...], options: Op
         explorations.append(explore(model, options))
         if explorations[-1].answer is Answer.VIOLATED or explorations[-1].is_interrupted:
             break
+        # A limit on states means that safety is proved. Cutting short a search for each assignment would add nothing.
+        if model.given and options.limits.max_states and explorations[-1].answer is Answer.UNKNOWN:
+            break
     worst = max(explorations, key=lambda exploration: (exploration.is_interrupted, SEVERITY.index(exploration.answer)))
     outcome = worst.outcome
     if worst.is_interrupted:
