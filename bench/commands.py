@@ -73,8 +73,9 @@ FIRST_RUNS = {
     "check-lease": Case("`check lease`", "check lease", None),
     "check-members": Case(
         "`check production_members`, 3 nodes, 2 terms",
-        "check production_members --within '3 nodes, term <= 2, version <= 1' --memory 6G",
+        "check production_members --within '3 nodes, term <= 2, version <= 2' --memory 6G",
         None,
+        statuses=(1,),  # One row cannot reach all sanity checks, so the answer is "vacuous".
     ),
     "check-plain": Case("`check`, 5.9 million states", _PLAIN_SEARCH, None, "tests/oracles/raft_election.elect"),
     "prove-production": Case("`prove`, an edited `production`", "prove {spec}", None, PRODUCTION, edits_spec=True),

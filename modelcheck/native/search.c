@@ -144,8 +144,7 @@ static inline int state_less(const uint64_t *a, const uint64_t *b)
 
 static inline void copy_state(uint64_t *to, const uint64_t *from)
 {
-    for (int i = 0; i < MODEL_WORDS; i++)
-        to[i] = from[i];
+    copy_words(to, from, MODEL_WORDS);
 }
 
 /* ---- hash table ---- */
@@ -179,14 +178,16 @@ static int table_open(struct search *s)
  * end of the table. */
 static inline int insert_alone(struct search *s, const uint64_t *state, uint64_t hash)
 {
-    uint64_t *p = s->slots + home_slot(hash, s->size) * SLOT_WORDS;
-    uint64_t *const end = s->slots + (s->size + SLACK) * SLOT_WORDS;
-    for (; LIKELY(p < end); p += SLOT_WORDS) {
+    const int words = SLOT_WORDS; /* a separately compiled engine would otherwise reload it after each store */
+    const uint64_t first = state[0];
+    uint64_t *p = s->slots + home_slot(hash, s->size) * words;
+    uint64_t *const end = s->slots + (s->size + SLACK) * words;
+    for (; LIKELY(p < end); p += words) {
         if (p[0] == 0) {
-            copy_words(p, state, SLOT_WORDS);
+            copy_words(p, state, words);
             return 1;
         }
-        if (same_words(p, state, SLOT_WORDS))
+        if (p[0] == first && same_words(p + 1, state + 1, words - 1))
             return 0;
     }
     return -1;
@@ -254,11 +255,15 @@ static uint64_t free_slot_from(const struct search *s, uint64_t slot, uint64_t e
 /* Rehash a range of slots whose new homes all lie after the slots that remain to be moved. */
 static int spread_away(struct search *s, uint64_t from, uint64_t to, int shared)
 {
-    for (uint64_t i = to; i > from; i--) {
-        uint64_t *const entry = s->slots + (i - 1) * SLOT_WORDS, state[SLOT_WORDS];
-        copy_words(state, entry, SLOT_WORDS);
-        memset(entry, 0, SLOT_BYTES);
-        const uint64_t hash = hash_entry(state);
+    const int words = SLOT_WORDS;
+    uint64_t state[STATE_CAPACITY];
+    for (uint64_t *entry = s->slots + to * words, *const last = s->slots + from * words; entry > last;) {
+        entry -= words;
+        if (entry[0] == 0)
+            continue;
+        copy_words(state, entry, words);
+        entry[0] = 0; /* this marks the slot as free */
+        const uint64_t hash = hash_words(state, words);
         if ((shared ? insert_shared(s, state, hash) : insert_alone(s, state, hash)) < 0)
             return 0;
     }
@@ -286,6 +291,8 @@ static int spread_around(struct search *s, uint64_t from, uint64_t to, int share
 /* Rehash a range of slots. No cluster may cross either end of the range. */
 static int spread(struct search *s, uint64_t from, uint64_t to, int shared)
 {
+    if ((uint64_t)((double)from * s->growth.factor) > to)
+        return spread_away(s, from, to, shared);
     for (uint64_t i = to; i > from;) {
         if (s->slots[(i - 1) * SLOT_WORDS] == 0) {
             i--;
@@ -305,9 +312,9 @@ static void stretch_begin(struct search *s)
 {
     struct growth *g = &s->growth;
     const uint32_t threads = s->options.threads;
-    uint64_t from = (uint64_t)((double)g->left / g->factor) + 1;
-    const int shared = threads > 1 && g->left - from > threads * SMALL_PART;
-    if (!shared)
+    uint64_t from = (uint64_t)((double)g->left / g->factor) + 2;
+    const int is_large = g->left > from + threads * SMALL_PART, shared = is_large && threads > 1;
+    if (!is_large)
         from = 0;
     g->parts = shared ? threads : 1;
     g->bounds[g->parts] = g->left;
