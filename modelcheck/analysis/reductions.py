@@ -28,8 +28,6 @@ REBASED = "rebased numbers"
 """Not in `ALL`, because it changes the meaning of a bound from the size of a number to the gap between numbers."""
 PARTIAL_ORDER = "partial order"
 """Not in `ALL`, because it preserves reachability but neither path lengths nor the graph that liveness needs."""
-UNTIMED = "time abstraction"
-"""Not in `ALL`, because it adds runs. See `time_abstraction`."""
 ALL = frozenset((SYMMETRY, DEAD_VARIABLES, ALWAYS_ARMED, DEAD_MESSAGES))
 
 

@@ -118,8 +118,8 @@ class Outcome:
     """If the figures are from a reduced search, the number of states that the plain search found before it."""
     omission: float | None = None
     """With hash compaction, an upper bound on the probability that a collision caused a state to be missed."""
-    is_untimed: bool = False
-    """Whether that reduced search used the untimed abstraction instead of partial-order reduction."""
+    abstractions: tuple[str, ...] = ()
+    """The abstractions of that reduced search, if it did not use partial-order reduction."""
 
     @property
     def depth(self) -> int:

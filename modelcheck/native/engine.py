@@ -24,7 +24,7 @@ from oneleader.modelcheck.semantics.model import Model, State
 from oneleader.spec.immutable import immutable
 
 Words = tuple[int, ...]
-SHORT_SEARCH_STATES = 50_000
+SHORT_SEARCH_STATES = 200_000
 """A plain search with this limit on states would end before an optimized build is ready."""
 
 

@@ -128,7 +128,7 @@ def format_exploration(
         reductions = "; ".join(exploration.reductions) or "none"
         yield f"    engine: {exploration.engine}{threads if measured else ''}; reductions: {reductions}"
         if outcome.reduced_after is not None:
-            reduction = "time abstraction" if outcome.is_untimed else "partial-order reduction"
+            reduction = " and ".join(outcome.abstractions) or "partial-order reduction"
             restart_note = f"restarted with {reduction} after {outcome.reduced_after:,} states"
             yield f"    {restart_note}; the counts are those of the reduced search"
         for bound in sorted(outcome.reached):

@@ -215,7 +215,7 @@ class Search(Part):
     reduced_after: Annotated[
         Count | UnsetType,
         with_description(
-            "Present if partial-order reduction or time abstraction was used: the number of states explored before "
+            "Present if partial-order reduction or an abstraction was used: the number of states explored before "
             "the search restarted with it. The other counts then refer to the reduced search."
         ),
     ] = UNSET

@@ -1,8 +1,9 @@
-"""Run a plain search of a timed model, and try its untimed abstraction if the state space turns out to be large.
+"""Run a plain search of a model, and try its abstraction if the state space turns out to be large.
 
 The abstraction has every run of the model and more, so it can only show that nothing is violated. The witnesses,
 coverage and reached bounds always come from the plain search, which goes on until it has found all that the abstraction
-has. The result is then the same as that of a complete plain search, apart from the statistics.
+has. The result is then that of a complete plain search, apart from the statistics and any further bounds that only the
+omitted messages reach.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from oneleader.modelcheck.analysis.abstraction import SLICED, Abstraction
 from oneleader.modelcheck.base.outcome import Limits, Outcome, Status, Watch
 from oneleader.modelcheck.base.run import STOP_ERRORS
 from oneleader.modelcheck.search.adaptive_por import Search, SearchSequence
@@ -23,17 +25,22 @@ MAX_REPEATED_STATES = 4_000_000
 class AbstractingSearch(SearchSequence):
     """A search that tries an abstraction after `after` states. Use it as a context manager.
 
-    `abstract` compiles the search of the abstraction. The coverage of the points in `optional_points` may be missed.
+    `abstract` compiles the search of the abstraction.
     """
 
     def __init__(
-        self, plain: Search, abstract: Callable[[], Search], after: int, optional_points: frozenset[int], limits: Limits
+        self,
+        plain: Search,
+        abstract: Callable[[Abstraction], Search],
+        abstraction: Abstraction,
+        after: int,
+        limits: Limits,
     ) -> None:
         super().__init__(limits)
         self._plain = plain
         self._abstract = abstract
         self._after = after
-        self._optional_points = optional_points
+        self._abstraction = abstraction
 
     def run(self, watch: Watch | None = None) -> Outcome:
         outcome = self._run_first_search(self._plain, watch, self._after)
@@ -43,7 +50,7 @@ class AbstractingSearch(SearchSequence):
 
     def _run_abstraction(self, plain: Outcome, watch: Watch | None) -> Outcome:
         try:
-            search = self._abstract()
+            search = self._abstract(self._abstraction)
         except STOP_ERRORS as error:
             return replace(plain, status=Status.from_error(error))
         abstract = self._run_search(search, watch)
@@ -52,7 +59,12 @@ class AbstractingSearch(SearchSequence):
         while plain.status is Status.DEPTH:
             if abstract.status is Status.EXHAUSTED and self._has_found_all(plain, abstract):
                 return replace(
-                    abstract, hits=plain.hits, covered=plain.covered, reduced_after=plain.states, is_untimed=True
+                    abstract,
+                    hits=plain.hits,
+                    covered=plain.covered,
+                    reached=plain.reached,
+                    reduced_after=plain.states,
+                    abstractions=self._abstraction.names,
                 )
             max_states = GROWTH * plain.states
             is_last = abstract.status is not Status.EXHAUSTED or max_states > MAX_REPEATED_STATES
@@ -60,8 +72,13 @@ class AbstractingSearch(SearchSequence):
         return plain
 
     def _has_found_all(self, plain: Outcome, abstract: Outcome) -> bool:
+        points = self._abstraction.model.protocol.points
+        missing = (abstract.covered | self._abstraction.omitted_points) - plain.covered
+        # The verdict says so if no bound is reached, and a slice cannot show that.
+        may_claim_too_much = SLICED in self._abstraction.names and not plain.reached
         return (
-            abstract.covered <= plain.covered | self._optional_points
+            all(points[number].unreachable for number in missing)
+            and not may_claim_too_much
             and abstract.reached <= plain.reached
             and {hit.checked.name for hit in abstract.hits} <= {hit.checked.name for hit in plain.hits}
         )

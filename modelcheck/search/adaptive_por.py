@@ -74,7 +74,7 @@ class SearchSequence:
         outcome = self._run_search(plain, watch, max_states)
         # A second plain search resumes from a checkpoint of this same run, which is not worth reporting.
         self.resume_remarks = self._get_last().resume_remarks
-        is_short = outcome.status is Status.DEPTH and max_states <= SHORT_SEARCH_STATES
+        is_short = outcome.status is Status.DEPTH and 5 * max_states <= SHORT_SEARCH_STATES
         if is_short and (_measure_growth(outcome) or SLOW_GROWTH) < SLOW_GROWTH:
             return self._run_search(plain, watch, 5 * max_states)
         return outcome

@@ -12,8 +12,8 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Literal
 
+from oneleader.modelcheck.analysis.abstraction import Abstraction, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, SYMMETRY, Reductions, steps_commute
-from oneleader.modelcheck.analysis.time_abstraction import abstract_time
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, RunningSearch, Watch
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.native.build import CompilationError, CompilerNotFoundError
@@ -116,8 +116,10 @@ def prepare_python_engine(model: Model, remarks: tuple[str, ...] = (), *, state_
     )
 
 
-def prepare_native_engine(model: Model, options: Options) -> Engine:
+def prepare_native_engine(model: Model, options: Options, *, is_long: bool = False) -> Engine:
     """Prepare the native engine. The time spent on finding reductions counts against the time limit.
+
+    A search that `is_long` starts with an optimized build.
 
     Raises:
         CompilerNotFoundError: No C compiler was found.
@@ -132,9 +134,8 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
     spent = time.monotonic() - start
     if Layout(model, reductions.armed).words > 1:  # A one-word state is no larger than its fingerprint.
         reductions = replace(reductions, fingerprints=choice.fingerprints)
-    plain = _compile_search(model, reductions, options)
+    plain = _compile_search(model, reductions, options, is_long=is_long)
     after = choice.reduced_after if choice.reductions == ALL else None
-    untimed = abstract_time(model) if _find_native_option(options) is None else None
 
     def reduced(witnessed: frozenset[str], is_long: bool) -> Search:
         left = replace(model, only=frozenset(item.name for item in list_checked_properties(model)) - witnessed)
@@ -143,10 +144,9 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
-    def abstract() -> Search:
-        assert untimed is not None
+    def abstract(abstraction: Abstraction) -> Search:
         try:
-            return prepare_native_engine(untimed, options).search
+            return prepare_native_engine(abstraction.model, options, is_long=True).search
         except (CompilerNotFoundError, CompilationError) as problem:
             raise EngineUnavailableError(f"{problem}; try --without partial-order") from problem
 
@@ -154,9 +154,9 @@ def prepare_native_engine(model: Model, options: Options) -> Engine:
         left = replace(limits, seconds=max(limits.seconds - spent, limits.seconds / 2))
         if after is None or limits.max_depth is not None or not limits.stop_at_violation:
             return plain(left)
-        if untimed is not None and not limits.max_states:
-            optional = frozenset(number for number, point in enumerate(model.protocol.points) if point.unreachable)
-            return AbstractingSearch(plain, abstract, after, optional, left)
+        may_abstract = not limits.max_states and _find_native_option(options) is None
+        if may_abstract and (abstraction := find_abstraction(model)) is not None:
+            return AbstractingSearch(plain, abstract, abstraction, after, left)
         return ReducingSearch(plain, reduced, after, left) if steps_commute(model) else plain(left)
 
     active_reductions = tuple(sorted(reductions.names - {SYMMETRY}))

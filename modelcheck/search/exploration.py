@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER, UNTIMED
+from oneleader.modelcheck.analysis.reductions import PARTIAL_ORDER
 from oneleader.modelcheck.base.memory import get_default_memory_limit
 from oneleader.modelcheck.base.outcome import Hit, Limits, Outcome, Progress, Status, Watch
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -82,7 +82,7 @@ def search_safety(model: Model, options: Options, on_remark: RemarkCallback) -> 
 def _name_late_reduction(outcome: Outcome) -> tuple[str, ...]:
     if outcome.reduced_after is None:
         return ()
-    return (UNTIMED if outcome.is_untimed else PARTIAL_ORDER,)
+    return outcome.abstractions or (PARTIAL_ORDER,)
 
 
 def _run_search(model: Model, engine: Engine, options: Options) -> SearchResult:

@@ -39,7 +39,7 @@ class Choice:
 
     Attributes:
         reductions: Names from `modelcheck.analysis.reductions`.
-        reduced_after: The number of states after which to switch to partial-order reduction or time abstraction, or
+        reduced_after: The number of states after which to switch to partial-order reduction or an abstraction, or
             None for never. It applies only if all reductions are enabled.
         fingerprints: The seed for hash compaction, or None to store full states.
     """

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
+from oneleader.modelcheck.analysis.abstraction import SLICED, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
-from oneleader.modelcheck.analysis.time_abstraction import abstract_time
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.liveness import recovers, reference_recovers
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
@@ -23,7 +23,7 @@ from oneleader.modelcheck.search.options import Choice, EngineKind
 from oneleader.modelcheck.semantics.model import State
 from tests.compiler import needs_compiler
 from tests.properties.liveness_support import drawn
-from tests.properties.protocols import Explored, models, timed_models
+from tests.properties.protocols import Explored, lossy_models, models, timed_models
 from tests.properties.test_liveness import claims, is_small
 from tests.properties.test_partial_order import commuting_models
 
@@ -72,19 +72,22 @@ def test_staged_and_reduced_recovers_matches_reference(found: Explored, data: st
 
 
 @drawn
-@given(timed_models())
-def test_time_abstraction_changes_only_the_statistics(found: Explored) -> None:
+@given(st.one_of(timed_models(), lossy_models()))
+def test_abstraction_changes_only_the_statistics(found: Explored) -> None:
     reference = Options(choice=Choice(EngineKind.PYTHON))
     searched = explore(found.model, reference.with_limits(stop_at_violation=False)).outcome
     violated = {hit.checked.name for hit in searched.violations}
     names = {claim.name for claim in found.model.protocol.properties}
-    untimed = {name for name in names if abstract_time(replace(found.model, only=frozenset({name}))) is not None}
-    for only in (untimed, untimed - violated):
+    eligible = {name for name in names if find_abstraction(replace(found.model, only=frozenset({name}))) is not None}
+    for only in (eligible, eligible - violated, sorted(eligible - violated)[:1]):
         model = replace(found.model, only=frozenset(only))
         expected, actual = explore(model, reference), explore(model, Options(choice=Choice(reduced_after=1)))
-        event(f"{actual.answer}, abstracted: {actual.outcome.is_untimed}")
+        event(f"{actual.answer}, {actual.outcome.abstractions}")
         assert (actual.answer, actual.properties) == (expected.answer, expected.properties)
-        if actual.outcome.is_untimed:
+        if actual.outcome.abstractions:
             required = {number for number, point in enumerate(model.protocol.points) if not point.unreachable}
             assert actual.outcome.covered & required == expected.outcome.covered & required
-            assert actual.outcome.reached == expected.outcome.reached
+            if SLICED in actual.outcome.abstractions:
+                assert set() < actual.outcome.reached <= expected.outcome.reached
+            else:
+                assert actual.outcome.reached == expected.outcome.reached

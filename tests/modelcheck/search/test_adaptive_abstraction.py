@@ -1,0 +1,92 @@
+"""A search uses an abstraction only where it gives the results of the model itself."""
+
+from __future__ import annotations
+
+import pytest
+
+from oneleader.modelcheck.analysis.abstraction import SLICED, UNTIMED, find_abstraction
+from oneleader.modelcheck.search.checks import Options, explore
+from oneleader.modelcheck.search.models import build_models
+from oneleader.modelcheck.search.options import Choice, EngineKind
+from oneleader.modelcheck.search.verdict import Answer
+from oneleader.spec.source import Source
+from oneleader.spec.typecheck import check
+from tests.compiler import needs_compiler
+
+SPEC = """
+protocol timers
+
+process node:
+    first: bool = false
+    second: bool = false
+    count: nat = 0
+    noted: nat = 0
+    small: int 0..1 = 0
+    timer early: 1 s
+    timer late: 3 s
+
+message note(count: nat)
+
+timed: tick 1 s
+network: loss
+faults: none
+
+on start:
+    reset early
+    reset late
+
+on timeout early:
+    first := true
+
+on timeout late:
+    second := true
+
+input bump():
+    count := count + 1
+    broadcast note(count)
+
+on note(c) from peer:
+    noted := c
+
+check quick: 2 nodes, count <= 2, channel <= 1
+"""
+
+
+def build(text):
+    protocol, _ = check(Source("timers.elect", text))
+    return build_models(protocol, protocol.checks[0], Options())[0]
+
+
+@needs_compiler
+@pytest.mark.usefixtures("quickly_compiled")
+@pytest.mark.parametrize(
+    ("claim", "answer", "abstractions"),
+    [
+        ("safety p: count <= 2", Answer.HOLDS, (UNTIMED, SLICED)),
+        ("safety p: elapsed(late) <= 3", Answer.HOLDS, (SLICED,)),
+        ("safety p: second implies first", Answer.HOLDS, ()),  # Only the abstraction violates it.
+        ("reachable p: second and not first", Answer.HOLDS, ()),  # Only the abstraction reaches it.
+        ("safety p: noted < 2", Answer.VIOLATED, ()),
+    ],
+)
+def test_results_match_the_reference(claim, answer, abstractions):
+    model = build(SPEC + claim + "\n")
+    expected = explore(model, Options(choice=Choice(EngineKind.PYTHON)))
+    actual = explore(model, Options(choice=Choice(reduced_after=1)))
+    assert (actual.answer, actual.outcome.abstractions) == (answer, abstractions)
+    assert actual.properties == expected.properties
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("noted := c", "small := c"),
+        ("noted := c", "assert c < 2"),
+        ("noted := c", "count := c"),
+        ("noted := c", "reset early"),
+        ("note(count)\n", "note(count - 2)\n"),
+        ("check quick", "safety p: forall note(c) from a to b: c > 0\ncheck quick"),
+    ],
+)
+def test_message_that_can_matter_is_not_omitted(old, new):
+    assert SLICED not in find_abstraction(build(SPEC.replace(old, new))).names
