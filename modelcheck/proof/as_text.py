@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import assert_never
 
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
+from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
@@ -133,9 +135,11 @@ def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[st
         # The violated property may be stated with fewer faults.
         faults, clocks = failure.trace.model.faults, failure.trace.model.protocol.clocks
     own = proof.original.network
-    is_worse = includes_own_network(proof.original, proof.assumptions)
+    is_worse = includes_own_network(proof.original, replace(proof.assumptions, network=proof.claimed_network))
     includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
-    yield f"network: {describe_network(proof.network)}{includes_own}"
+    yield f"network: {describe_network(proof.claimed_network)}{includes_own}"
+    if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
+        yield f"no message is duplicated, which the proof for {_name_counters(proof.counters.rewriting.sets)} needs"
     yield f"faults: {describe_faults(faults, timed=proof.original.timed)}"
     common = time_to_json(clocks, faults)
     yield from common
@@ -170,6 +174,8 @@ def _list_gaps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
 def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
     match gap:
         case RecoveryGap.UNSUPPORTED:
+            if proof.ignored_counters:
+                return f"because the proof ignores the value of {_name_counters(proof.ignored_counters)}"
             # The proof may assume a weaker network than the requested one.
             other = "properties that exclude faults" if proof.restricted else "a network that preserves message order"
             return f"because recovery proofs do not support {find_unsupported(proof.protocol, proof.network) or other}"
@@ -191,6 +197,14 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
             yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
                 "" if verbose else " (see --verbose)"
             )
+    if proof.counters is not None and (sets := proof.counters.rewriting.sets):
+        yield f"the prover showed that no sender is counted twice in {_name_counters(sets)}, and used sets of senders"
+    if proof.ignored_counters:
+        yield f"the properties hold whatever the value of {_name_counters(proof.ignored_counters)} is"
+
+
+def _name_counters(counters: Sequence[VoteCounter]) -> str:
+    return " and ".join(f"`{counter.variable}`" for counter in counters)
 
 
 def _list_problems(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:

@@ -14,8 +14,8 @@ from oneleader.spec.definitions import build_majority
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import find_nodes, inline_definitions, transform_tree
-from oneleader.spec.types import BOOL, SetType
+from oneleader.spec.traversal import find_nodes, inline_definitions, transform_tree, walk_nodes
+from oneleader.spec.types import BOOL, SetType, is_number
 
 PARAMETER_IDENTITY = -4000
 """The identity of the parameter of an added `quorum`. The type checker assigns only non-negative ones."""
@@ -32,7 +32,7 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
     built_in = {item.name for item in protocol.definitions if item.span == NOWHERE and item.kind is None}
 
     def rewrite(node: object) -> object:
-        test = _match_majority(protocol, node) if isinstance(node, ir.Compare) else None
+        test = _match_majority(protocol, node)
         return test if test is not None and _get_call(test).definition in built_in else node
 
     if not any(_get_call(test).definition in built_in for test in _list_majority_tests(protocol)):
@@ -66,15 +66,19 @@ def _is_set_predicate(definition: ir.Definition) -> bool:
 def _list_majority_tests(protocol: Protocol) -> list[ir.Apply | ir.Not]:
     definitions = tuple(item for item in protocol.definitions if not _is_set_predicate(item))
     code = protocol.handlers, protocol.procedures, protocol.properties, protocol.leader, definitions
-    return [test for node in find_nodes(code, ir.Compare) if (test := _match_majority(protocol, node)) is not None]
+    return [test for node in walk_nodes(code) if (test := _match_majority(protocol, node)) is not None]
 
 
 def _get_call(test: ir.Apply | ir.Not) -> ir.Apply:
     return next(find_nodes(test, ir.Apply))
 
 
-def _match_majority(protocol: Protocol, test: ir.Compare) -> ir.Apply | ir.Not | None:
+def _match_majority(protocol: Protocol, test: object) -> ir.Apply | ir.Not | None:
     """Return an equivalent call of the built-in `quorum` or its negation, or None if there is none."""
+    if isinstance(test, ir.Apply) and any(is_number(argument.type) for argument in test.arguments):
+        test = inline_definitions(test, protocol)  # The call may be `is_majority(size(votes))`.
+    if not isinstance(test, ir.Compare):
+        return None
     is_less = test.comparison in (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
     if not is_less and test.comparison not in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
         return None

@@ -26,6 +26,11 @@ def with_weakest_network(settings: dict[int, Setting]) -> dict[int, Setting]:
     }
 
 
+def with_reordering(network: Network) -> Network:
+    """Return a network that also reorders messages. It has every behaviour of `network`, and simpler formulas."""
+    return replace(network, reordering=True)
+
+
 def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     """Return whether a proof for the least reliable network holds for every network.
 

@@ -26,6 +26,7 @@ from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
+from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.open_obligations import guess_inductive, list_open_obligations, only_implications_fail
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -87,7 +88,8 @@ def prove_with_own_clauses(attempts: Attempts, run: RunContext) -> Proof:
 def stop_if_hopeless(attempts: Attempts, run: RunContext) -> Proof | Reason:
     """Return a quick attempt that shows the problem if no invariant could help with any size."""
     options = attempts.options
-    settings = (make_setting(attempts.protocol, size, attempts.assumptions) for size in options.sizes)
+    protocol = declare_majorities(attempts.protocol)  # An inferred invariant would mention the quorum.
+    settings = (make_setting(protocol, size, attempts.assumptions) for size in options.sizes)
     clauses = _list_own_clauses(attempts)
     if not all(is_hopeless(setting, clauses, TRIAL_SECONDS, run) for setting in settings):
         return Reason.INCONCLUSIVE

@@ -25,10 +25,11 @@ from oneleader.modelcheck.proof.attempts import (
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.recovery.extend import add_recovery
-from oneleader.modelcheck.proof.recovery.schedule import find_unsupported, list_recovers
+from oneleader.modelcheck.proof.recovery.extend import add_recovery, supports_recovery
+from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
@@ -140,13 +141,13 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = _add_recovery(task, proof, run)
-        if _may_reuse(task, run) and proof.inferred:
+        if _may_reuse(task, run) and proof.inferred and proof.counters is None:
             save_invariant(protocol, format_clauses(proof.inferred))
         return proof, None
     if violations:
         return proof, violations[0]
     failure = explain_failed_proof(proof, options, run)
-    if failure is not None:
+    if failure is not None and proof.counters is None:
         failure = replace(failure, suggestion=suggest_clauses(failure, options, run))
     is_final = proof.was_out_of_time or (failure is not None and failure.is_real)
     return proof if is_final else _add_recovery(task, proof, run), failure
@@ -216,7 +217,7 @@ def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
     options = task.options
     if not count_proved_sizes(proof):
         return proof
-    if proof.restricted or find_unsupported(proof.protocol, options.network or proof.original.network):
+    if not supports_recovery(proof, options):
         return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
     if proof.proved:
         task.on_safety(proof)
@@ -328,6 +329,16 @@ def prove(
     """
     z3_version()
     options = options.start_clock()
+    limits: list[str] = []
+    if options.search and (proof := prove_with_counters(protocol, options, run, _prove_as_written, limits.append)):
+        return proof
+    proof = _prove_as_written(protocol, options, run, is_refuted)
+    return replace(proof, search_limits=(*limits[-1:], *proof.search_limits))
+
+
+def _prove_as_written(
+    protocol: Protocol, options: ProofOptions, run: RunContext, is_refuted: Refuter | None = None
+) -> Proof:
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
     parts = [_prove_group(Attempts(protocol, options, assumptions), run, is_refuted)]
     for group in list_restricted_groups(protocol, assumptions):

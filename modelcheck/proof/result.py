@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from enum import Enum, auto
 
+from oneleader.modelcheck.proof.counters.analysis import VoteCounter
+from oneleader.modelcheck.proof.counters.rewrite import Rewriting
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
@@ -23,6 +25,18 @@ class RecoveryGap(Enum):
     UNSUPPORTED = auto()
     OUT_OF_TIME = auto()
     NO_SCHEDULE = auto()
+
+
+@immutable
+class CounterProof:
+    """Why the proof of a spec whose vote counters were rewritten holds for the original on `network`.
+
+    `lemma` proves that no sender is counted twice. It is None if no counter has become a set.
+    """
+
+    rewriting: Rewriting
+    network: Network
+    lemma: Proof | None
 
 
 @immutable
@@ -56,6 +70,18 @@ class Proof:
     recovery_gap: RecoveryGap | None = None
     guarantees: tuple[GuaranteeResult, ...] = ()
     """The guarantees that the runtime could add to the spec. They do not depend on the invariant."""
+    counters: CounterProof | None = None
+    """Set if `protocol` extends a rewritten form of the original. `network` is then only that of the obligations."""
+
+    @property
+    def claimed_network(self) -> Network:
+        """The network on which the properties of the original spec are proved."""
+        return self.network if self.counters is None else self.counters.network
+
+    @property
+    def ignored_counters(self) -> tuple[VoteCounter, ...]:
+        """The counters whose tests are assumed to have any outcome."""
+        return () if self.counters is None else self.counters.rewriting.ignored
 
     @property
     def is_certifiable(self) -> bool:

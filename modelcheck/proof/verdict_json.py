@@ -195,7 +195,7 @@ def proof_to_json(
             answer=answer,
             reason=reason,
             exit_status=EXIT_STATUS[answer],
-            network=network_part(proof.network),
+            network=network_part(proof.claimed_network),
             faults=[fault_part(fault) for fault in proof.faults],
             numbers="unbounded",
             time=_list_timing_assumptions(proof),

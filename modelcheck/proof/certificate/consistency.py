@@ -8,6 +8,7 @@ from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import is_left_over
 from oneleader.modelcheck.proof.certificate import legacy_v2
+from oneleader.modelcheck.proof.certificate.counters import rebuild_spec
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, ClaimGroup
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, render_report, without_to_json
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties
@@ -125,7 +126,10 @@ def verify_claims(
         yield f"the certificate is about another spec: {_describe_difference(original, spec)}"
     if original.name != manifest.protocol:
         yield f"the spec is `{original.name}`, not `{manifest.protocol}`"
-    yield from verify_only_invariants_added(original.source.text, whole)
+    if (base := rebuild_spec(claimed, original)) is None:
+        yield "the spec's counters cannot be rewritten as the manifest says"
+    else:
+        yield from verify_only_invariants_added(base.source.text, whole)
     for group in claimed.groups:
         yield from _verify_proved_sizes(group, whole)
 

@@ -28,7 +28,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Fault, FaultKind, Network, Protocol
 from oneleader.spec.text_file import TextDecodeError, read_text
 
-FIELDS_ADDED = {"recovery": 3, "guarantees": 4}
+FIELDS_ADDED = {"recovery": 3, "guarantees": 4, "counters": 4}
 """The first version of the format that allows each field."""
 
 
@@ -110,6 +110,14 @@ class ClaimedGuarantee(_Part, frozen=True):
     largest_size: Natural | None
 
 
+class _Counters(_Part, frozen=True):
+    """How the spec's vote counters are rewritten in `proof.elect`, and the network that its obligations assume."""
+
+    sets: tuple[OneLine, ...]
+    ignored: tuple[OneLine, ...]
+    network: _Network
+
+
 class Manifest(_Part, frozen=True):
     format: str
     version: int
@@ -129,6 +137,7 @@ class Manifest(_Part, frozen=True):
     left_open: tuple[OneLine, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[ClaimedGuarantee, ...] = ()
+    counters: _Counters | None = None
 
     @property
     def is_legacy(self) -> bool:
@@ -212,9 +221,11 @@ def read_manifest(folder: Path) -> CertificateContents:
             raise InvalidCertificateError(f"{path} lists an invalid or duplicate size: {', '.join(names)}")
     if len(set(excluded_faults)) < len(excluded_faults) or frozenset() in excluded_faults:
         raise InvalidCertificateError(f"{path} has an empty or duplicate `without` in `stated_without`")
-    network = Network(manifest.network.loss, manifest.network.duplication, manifest.network.reordering)
+    network, assumed = (
+        Network(**msgspec.to_builtins(part.network)) for part in (manifest, manifest.counters or manifest)
+    )
     groups = (
-        ClaimGroup(part, Assumptions(network, faults, without))
+        ClaimGroup(part, Assumptions(assumed, faults, without))
         for without, part in zip((frozenset[FaultKind](), *excluded_faults), parts, strict=True)
     )
     return CertificateContents(manifest, text, network, faults, tuple(groups))

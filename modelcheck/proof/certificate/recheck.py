@@ -12,7 +12,7 @@ proof of an obligation that is now encoded differently is skipped.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import field, replace
+from dataclasses import asdict, field, replace
 from pathlib import Path
 
 from oneleader.modelcheck.base.system_files import has_user_files
@@ -25,11 +25,17 @@ from oneleader.modelcheck.proof.certificate.consistency import (
     verify_report,
     verify_size_descriptions,
 )
+from oneleader.modelcheck.proof.certificate.counters import rebuild_spec, verify_counter_assumptions
 from oneleader.modelcheck.proof.certificate.guarantees import check_guarantees
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, read_manifest
 from oneleader.modelcheck.proof.certificate.recovery import check_recovery
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult, check_size
-from oneleader.modelcheck.proof.certificate.write import RECOVERY, replace_directory_atomically, without_to_json
+from oneleader.modelcheck.proof.certificate.write import (
+    COUNTERS,
+    RECOVERY,
+    replace_directory_atomically,
+    without_to_json,
+)
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
@@ -148,6 +154,12 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     checked: list[SizeCheckResult] = []
     if specs.original is not None and specs.with_invariant is not None:
         wrong += verify_claims(claimed, specs.original, specs.with_invariant, spec)
+        mismatches = list(verify_counter_assumptions(folder, claimed, specs.original))
+        wrong += mismatches
+        if not mismatches and is_about(specs.original, spec):
+            for result in _check_counting_lemma(folder, claimed, specs.original, solving):
+                checked.append(result)
+                notify(result)
         for group, size in claimed.sizes if is_about(specs.original, spec) else ():
             checked.append(check_size(folder, group, size, specs.with_invariant, claimed.manifest, solving))
             notify(checked[-1])
@@ -193,6 +205,30 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         made_by=claimed.manifest.made_by,
         matches_stored=all(size.matches_stored for size in checked),
         matches_titles=all(size.matches_titles for size in checked),
+    )
+
+
+def _check_counting_lemma(
+    folder: Path, claimed: CertificateContents, original: Protocol, solving: Cvc5Options
+) -> Iterator[SizeCheckResult]:
+    """Verify the certificate that no sender is counted twice, if the proof depends on one."""
+    if claimed.manifest.counters is None or not claimed.manifest.counters.sets:
+        return
+    description = "no sender is counted twice"
+    if (lemma := rebuild_spec(claimed, original, is_lemma=True)) is None:
+        yield SizeCheckResult(description, (f"{COUNTERS} cannot be derived from the spec",))
+        return
+    sizes: list[SizeCheckResult] = []
+    solving = replace(solving, proofs=solving.proofs and solving.proofs / COUNTERS)
+    verdict = _verify_certificate(folder / COUNTERS, lemma, solving, sizes.append)
+    yield SizeCheckResult(
+        description,
+        wrong=tuple(COUNTERS + problem for problem in verdict.wrong),
+        open=tuple(COUNTERS + problem for problem in verdict.open),
+        confirmed=sum(size.confirmed for size in sizes),
+        matches_stored=verdict.matches_stored,
+        matches_titles=verdict.matches_titles,
+        **asdict(verdict.counted),
     )
 
 

@@ -9,6 +9,7 @@
 - `any/NAME.smt2`: an obligation for any number of processes.
 - `recovery/3/`: the obligations of the recovery proofs, whose schedules are in the manifest.
 - `guarantees/NAME/`: the obligations of a guarantee of the runtime, on its model and on the spec.
+- `counters/`: a certificate that no sender is counted twice, if `proof.elect` has sets in place of vote counters.
 - `without-pause/`: the same layout for the properties that assume that there are no pauses.
 """
 
@@ -54,6 +55,7 @@ VERSION = 4
 MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
+COUNTERS = "counters/"
 
 
 @immutable
@@ -188,10 +190,13 @@ def save_certificate(
     """
     check_output_directory(folder)
     with replace_directory_atomically(folder) as staging:
-        _write_files(proof, staging, version, run, contents)
+        for name, content in _build_files(proof, version, run, contents).items():
+            path = staging / name
+            path.parent.mkdir(exist_ok=True, parents=True)
+            path.write_bytes(content)
 
 
-def _write_files(proof: Proof, folder: Path, version: str, run: RunContext, contents: CertificateOptions) -> None:
+def _build_files(proof: Proof, version: str, run: RunContext, contents: CertificateOptions) -> dict[str, bytes]:
     files: dict[str, bytes] = {
         "spec.elect": proof.original.source.text.encode(),
         "proof.elect": proof.protocol.source.text.encode(),
@@ -203,14 +208,14 @@ def _write_files(proof: Proof, folder: Path, version: str, run: RunContext, cont
         if any(size.proved for size in part.sizes)
     ]
     proved = {part.without: [format_size(size.size) for size in part.sizes if size.proved] for part in proof.parts}
-    missing = list_unproved_claims(proof.original, proof.network, proof.faults, proved)
+    missing = list_unproved_claims(proof.original, proof.claimed_network, proof.faults, proved)
     manifest: dict[str, Any] = {
         "format": FORMAT,
         "version": VERSION,
         "made_by": f"oneleader {describe_build(version)}",
         "protocol": proof.original.name,
         "spec_sha256": proof.original.source.sha256,
-        "network": network_to_json(proof.network),
+        "network": network_to_json(proof.claimed_network),
         "faults": faults_to_json(proof.faults),
         "solver": proof.solver,
         **first,
@@ -225,13 +230,17 @@ def _write_files(proof: Proof, folder: Path, version: str, run: RunContext, cont
     for recovery_proof in proof.recovery:
         for name, text in write_queries(*instantiate(proof, recovery_proof.size), recovery_proof):
             files[f"{RECOVERY}{format_size(recovery_proof.size)}/{name}.smt2"] = text.encode()
+    if proof.counters is not None:
+        manifest["counters"] = {
+            "sets": [counter.name for counter in proof.counters.rewriting.sets],
+            "ignored": [counter.name for counter in proof.ignored_counters],
+            "network": network_to_json(proof.network),
+        }
+        lemma = {} if proof.counters.lemma is None else _build_files(proof.counters.lemma, version, run, contents)
+        files |= {COUNTERS + name: content for name, content in lemma.items()}
     files["report.md"] = render_report(manifest).encode()
     manifest["files"] = {name: digest(content) for name, content in sorted(files.items())}
-    for name, content in files.items():
-        path = folder / name
-        path.parent.mkdir(exist_ok=True, parents=True)
-        path.write_bytes(content)
-    (folder / MANIFEST).write_text(json.dumps(manifest, indent=2) + "\n", encoding="utf-8")
+    return {**files, MANIFEST: (json.dumps(manifest, indent=2) + "\n").encode()}
 
 
 def _build_group(
@@ -349,6 +358,7 @@ def render_report(manifest: dict[str, Any]) -> str:
         f"- Spec: SHA-256 {manifest['spec_sha256']}",
         f"- Network: {network}. Faults: {faults or 'none'}. There is no bound on numbers, steps or messages.",
         *(f"- {line[:1].upper()}{line[1:]}." for line in manifest.get("time", [])),
+        *_describe_counters(manifest.get("counters") or {}),
         f"- Proved for: {named}. Other sizes are not covered.",
         f"- Solver: {manifest['solver']}. Written by {manifest['made_by']}.",
         *(f"- NOT proved: {line}." for line in missing),
@@ -386,6 +396,13 @@ def render_report(manifest: dict[str, Any]) -> str:
         f"compiler, disk and machine that run it. {scope}",
     ]
     return "\n".join(lines) + "\n"
+
+
+def _describe_counters(counters: dict[str, Any]) -> Iterator[str]:
+    for name in counters.get("sets", ()):
+        yield f"- `proof.elect` replaces `{name}` by a set. `{COUNTERS}` proves that no sender is counted twice."
+    for name in counters.get("ignored", ()):
+        yield f"- `proof.elect` lets each test of `{name}` have any outcome."
 
 
 def _describe_fault(fault: dict[str, Any]) -> str:

@@ -46,8 +46,7 @@ def add_recovery(
     By default, the goals are the spec's `recovers` properties and that every quorum can elect a leader.
     """
     sizes = [size.size for size in proof.sizes if size.proved]
-    # The safety proof may assume a network that reorders messages although the requested one does not.
-    if not sizes or proof.restricted or find_unsupported(proof.protocol, wanted.network or proof.original.network):
+    if not sizes or not supports_recovery(proof, wanted):
         return proof
     if goals is None:
         goals = [CAN_ELECT, *(claim.name for claim in list_recovers(proof.original))]
@@ -64,6 +63,15 @@ def add_recovery(
         remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
         results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
     return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+
+
+def supports_recovery(proof: Proof, wanted: ProofOptions) -> bool:
+    """Return whether a safety proof can be the basis of a recovery proof."""
+    # A schedule could rely on a test of an ignored counter having an outcome that it cannot have.
+    if proof.restricted or proof.ignored_counters:
+        return False
+    # The safety proof may assume a network that reorders messages although the requested one does not.
+    return not find_unsupported(proof.protocol, wanted.network or proof.original.network)
 
 
 def is_election_promising(protocol: Protocol) -> bool:

@@ -21,6 +21,7 @@ from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
@@ -121,4 +122,4 @@ def _covers_spec_environment(claimed: CertificateContents, protocol: Protocol) -
         return True
     # A worse network proves more about safety, but a recovery schedule may rely on reordering.
     is_recovery_valid = not claimed.manifest.recovery or not find_unsupported(protocol, protocol.network)
-    return is_recovery_valid and includes_own_network(protocol, claimed.groups[0].assumptions)
+    return is_recovery_valid and includes_own_network(protocol, Assumptions(claimed.network, claimed.faults))

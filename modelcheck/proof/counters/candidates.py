@@ -1,0 +1,255 @@
+"""Supply the clauses from which the counting lemma is proved.
+
+A reply is not counted twice because it exists only once. Either each request is sent once per round and turns into at
+most one reply, or a voter replies once per round, or the counting process remembers whom it has heard from.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
+from typing import Any
+
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, increments
+from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, make_sample
+from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, ClauseSource, InvariantPart, Rank
+from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
+from oneleader.modelcheck.proof.inference.small_state import State
+from oneleader.modelcheck.proof.inference.small_world import Truths
+from oneleader.modelcheck.semantics.evaluate import evaluate
+from oneleader.spec import protocol as ir
+from oneleader.spec.protocol import Protocol
+from oneleader.spec.traversal import substitute_locals, walk_nodes, walk_with_callees
+from oneleader.spec.types import BoolType, EnumType, MapType, NatType, OptionType, ProcessType, SetType, Type
+
+SAMPLES = 300
+NUMBERS = range(5)
+Conditions = tuple[ir.Expression, ...]
+
+
+class CountingClauses(ClauseSource):
+    """The candidates for the counting lemma that hold in sampled states. They are fixed, so none is ever added."""
+
+    templates = ()
+    ranks = (Rank.NEAR,)
+    sizes = (FIRST_SIZE,)
+
+    def __init__(
+        self,
+        original: Protocol,
+        counters: Sequence[VoteCounter],
+        settings: Mapping[int, Setting],
+        singletons: frozenset[str],
+        has_history: bool,
+        run: RunContext,
+    ) -> None:
+        models = sample_initial_models(settings[FIRST_SIZE])
+        wanted = SAMPLES // len(models) + 1
+        samples = [make_sample(model, state) for model in models for state in sample_reachable_states(model, wanted)]
+        self.sample_count = len(samples)
+        self.lemmas = []
+        for lemma in dict.fromkeys(item for counter in counters for item in _Candidates(original, counter)):
+            run.check()
+            if all(evaluate(lemma.expression, sample.scope) for sample in reversed(samples)):
+                self.lemmas.append(lemma)
+
+    def list_numbers(self, size: int) -> Sequence[int]:
+        return NUMBERS
+
+    def weigh(self, part: InvariantPart) -> tuple[Rank, int, int, int]:
+        return Rank.NEAR, sum(1 for _ in walk_nodes(part.expression)) if isinstance(part, Lemma) else 0, 0, 0
+
+    def prepare(self, state: State) -> None:
+        pass
+
+    def encode(self, clause: Any, state: State) -> int:
+        raise AssertionError("this source has only lemmas")
+
+    def find_excluding_clauses(self, state: State, model: Truths, rank: Rank) -> Sequence[InvariantPart]:
+        return ()
+
+    def learn(self, state: State, model: Truths, *, is_deep: bool) -> None:
+        pass
+
+    def add_sample(self, sample: Sample) -> None:
+        pass
+
+    def holds(self, clause: Any) -> bool:
+        raise AssertionError("this source has only lemmas")
+
+    def save(self) -> object:
+        return None
+
+    def restore(self, saved: Any) -> None:
+        pass
+
+
+class _Pattern:
+    """A message between the counting process and a voter, whose fields are variables."""
+
+    def __init__(self, message: ir.Message, sender: ir.Local, receiver: ir.Local, first_identity: int) -> None:
+        self.name = message.name
+        self.sender = sender
+        self.receiver = receiver
+        parts = message.parts or (None,) * len(message.parameters)
+        self.fields = tuple(
+            ir.Local(first_identity - at, name, type_, part_of=part and part.of)
+            for at, ((name, type_), part) in enumerate(zip(message.parameters, parts, strict=True))
+        )
+        self.rounds = [field for field in self.fields if isinstance(field.type, NatType)]
+
+    def list_filters(self) -> list[Conditions]:
+        """Return the conditions that may distinguish the messages that count, such as that a vote is granted."""
+        named = (equality(field, self.receiver) for field in self.fields if _may_hold(field.type, self.receiver.type))
+        return [(), *((item,) for field in self.fields for item in _list_cases(field)), *((item,) for item in named)]
+
+    def quantify(self, premises: Conditions, conclusion: ir.Expression, other: _Pattern | None = None) -> ir.Expression:
+        """Return a statement about all such messages, or about all pairs with an `other` message on the same link."""
+        return ir.MessageQuantification(
+            ir.Quantifier.FORALL,
+            self.name,
+            self.fields,
+            self.sender,
+            self.receiver,
+            _imply(premises, conclusion),
+            None if other is None else (other.name, other.fields),
+            is_beside=other is not None,
+        )
+
+
+class _Candidates:
+    """The candidates for one counter. `protocol` is the spec in which it is still a number."""
+
+    def __init__(self, protocol: Protocol, counter: VoteCounter) -> None:
+        self._protocol = protocol
+        self._counter = counter
+        self._owner = ir.Local(-1, "c", ProcessType(counter.kind))
+        self._voter = ir.Local(-2, "v", ProcessType(counter.voters))
+        self._counted = ir.Read(self._owner, counter.variable, SetType(ProcessType(counter.voters)))
+        self._is_counted = ir.Member(self._voter, self._counted)
+        self._apart = (_differ(self._voter, self._owner),) if counter.kind == counter.voters else ()
+        self._others = {item.variable for item in find_counters(protocol) if item.kind == counter.kind}
+        self._phases: list[Conditions] = [()]
+        self._phases += [(case,) for read in self._list_reads(self._owner) for case in _list_cases(read)]
+        handlers = [(item.event.message, item) for item in protocol.handlers if isinstance(item.event, ir.OnMessage)]
+        replies = {name for name, item in handlers if item.kind == counter.kind and increments(protocol, counter, item)}
+        requests = {name for name, item in handlers if _sends(protocol, item, replies)}
+        inward, outward = (counter.voters, counter.kind), (counter.kind, counter.voters)
+        messages = protocol.messages
+        self._replies = [item for item in messages if item.name in replies and (item.sender, item.receiver) == inward]
+        self._requests = [
+            item for item in messages if item.name in requests and (item.sender, item.receiver) == outward
+        ]
+
+    def __iter__(self) -> Iterator[Lemma]:
+        for message in self._requests:
+            yield from self._iter_unique(message, self._owner, self._voter)
+        for message in self._replies:
+            yield from self._iter_unique(message, self._voter, self._owner)
+            reply = _Pattern(message, self._voter, self._owner, -100)
+            yield from self._iter_answered(reply)
+            yield from self._iter_remembered(reply)
+        yield from self._iter_counted()
+
+    def _list_reads(self, process: ir.Local) -> list[ir.Read]:
+        assert isinstance(process.type, ProcessType)
+        variables = self._protocol.kind(process.type.kind).variables
+        return [ir.Read(process, item.name, item.type) for item in variables if item.name not in self._others]
+
+    def _list_rounds(self, process: ir.Local) -> list[ir.Read]:
+        return [read for read in self._list_reads(process) if isinstance(read.type, NatType)]
+
+    def _list_marks(self) -> list[ir.Expression]:
+        """Return the conditions by which a voter may remember that it has replied."""
+        reads = self._list_reads(self._voter)
+        marks = [case for read in reads for case in _list_cases(read)]
+        options = (read for read in reads if isinstance(read.type, OptionType))
+        return [*marks, *(_differ(read, ir.Constant(None, read.type)) for read in options)]
+
+    def _iter_unique(self, message: ir.Message, sender: ir.Local, receiver: ir.Local) -> Iterator[Lemma]:
+        """Yield that a message is in flight at most once per round, and only while its voter is not counted."""
+        first, second = (_Pattern(message, sender, receiver, identity) for identity in (-100, -200))
+        name, uncounted = message.name, ir.Not(self._is_counted)
+        for conditions in first.list_filters():
+            for apart in self._apart:
+                yield Lemma(first.quantify(conditions, apart), f"{name}_to_another", f"no process sends itself {name}")
+            renaming = dict(zip(first.fields, second.fields, strict=True))
+            both = (*conditions, *substitute_locals(conditions, renaming))
+            for field in first.rounds:
+                once = first.quantify(both, _differ(field, renaming[field]), second)
+                yield Lemma(once, f"one_{name}_per_round", f"a link holds at most one {name} message per round")
+            for field, current in product(first.rounds, self._list_rounds(self._owner)):
+                begun = first.quantify(conditions, ir.Compare(ir.Comparison.LESS_EQUAL, field, current))
+                yield Lemma(begun, f"{name}_round_has_begun", f"no {name} message belongs to a future round")
+                for phase in self._phases:
+                    premises = (*conditions, *phase)
+                    early = first.quantify(premises, _differ(field, current))
+                    yield Lemma(early, f"{name}_after_phase", f"a round has no {name} message before it needs one")
+                    pending = first.quantify((*premises, equality(field, current)), uncounted)
+                    yield Lemma(pending, f"{name}_not_counted", f"a voter with {name} in flight is not counted yet")
+
+    def _iter_answered(self, reply: _Pattern) -> Iterator[Lemma]:
+        """Yield that a request is no longer in flight once its reply is."""
+        sender, receiver = ir.Local(-3, "p", self._owner.type), ir.Local(-4, "q", self._voter.type)
+        same_link = equality(sender, self._owner), equality(receiver, self._voter)
+        for message, conditions in product(self._requests, reply.list_filters()):
+            request = _Pattern(message, sender, receiver, -200)
+            for asked, answered, kind in product(request.rounds, reply.rounds, request.list_filters()):
+                gone = reply.quantify(conditions, request.quantify((*same_link, *kind), _differ(asked, answered)))
+                yield Lemma(gone, f"{request.name}_is_consumed", f"{reply.name} replaces its {request.name} message")
+
+    def _iter_remembered(self, reply: _Pattern) -> Iterator[Lemma]:
+        """Yield that a voter remembers the round in which it has replied."""
+        role = f"the sender of {reply.name} remembers that it has replied"
+        for conditions, field, seen in product(reply.list_filters(), reply.rounds, self._list_rounds(self._voter)):
+            reached = ir.Compare(ir.Comparison.LESS_EQUAL, field, seen)
+            yield Lemma(reply.quantify(conditions, reached), f"{reply.name}_is_remembered", role)
+            for mark in self._list_marks():
+                marked = reply.quantify((*conditions, equality(field, seen)), mark)
+                yield Lemma(marked, f"{reply.name}_is_remembered", role)
+
+    def _iter_counted(self) -> Iterator[Lemma]:
+        """Yield what the counting process and a counted voter remember about the vote."""
+        facts: list[tuple[Conditions, ir.Expression]] = [((), apart) for apart in self._apart]
+        for current, seen in product(self._list_rounds(self._owner), self._list_rounds(self._voter)):
+            facts.append((self._apart, ir.Compare(ir.Comparison.LESS_EQUAL, current, seen)))
+            facts += [((*self._apart, equality(current, seen)), mark) for mark in self._list_marks()]
+        for read in self._list_reads(self._owner):
+            records: list[ir.Expression] = [ir.Member(self._voter, read)] if read.type == self._counted.type else []
+            if isinstance(read.type, MapType) and read.type.key == self._voter.type:
+                records += _list_cases(ir.Entry(read, self._voter, read.type.value))
+            facts += product({(): None, self._apart: None}, records)
+        everyone = ir.Everyone(SetType(ProcessType(self._counter.kind)))
+        for phase, (premises, fact) in product(self._phases, facts):
+            body = ir.Quantification(
+                ir.Quantifier.FORALL, self._voter, self._counted, _imply((*phase, *premises), fact)
+            )
+            expression = ir.Quantification(ir.Quantifier.FORALL, self._owner, everyone, body)
+            yield Lemma(expression, f"{self._counter.variable}_is_remembered", "a counted vote is remembered")
+
+
+def _sends(protocol: Protocol, handler: ir.Handler, messages: set[str]) -> bool:
+    nodes = walk_with_callees(protocol, handler)
+    return any(isinstance(node, ir.Send | ir.Broadcast) and node.message in messages for node in nodes)
+
+
+def _list_cases(value: ir.Expression) -> list[ir.Expression]:
+    """Return a condition for each value of a boolean or an enumeration, and none for other types."""
+    if isinstance(value.type, EnumType):
+        return [equality(value, ir.Constant(name, value.type)) for name in value.type.values]
+    return [value, ir.Not(value)] if isinstance(value.type, BoolType) else []
+
+
+def _may_hold(declared: Type, value: Type) -> bool:
+    return declared == value or (isinstance(declared, OptionType) and declared.of == value)
+
+
+def _differ(left: ir.Expression, right: ir.Expression) -> ir.Expression:
+    return ir.Compare(ir.Comparison.DIFFERENT, left, right)
+
+
+def _imply(premises: Conditions, conclusion: ir.Expression) -> ir.Expression:
+    return ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(premises), conclusion) if premises else conclusion

@@ -1,0 +1,120 @@
+"""Prove a spec with vote counters from the counting lemma and the proof of its rewritten form."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import combinations
+
+from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
+from oneleader.modelcheck.proof import counterexamples
+from oneleader.modelcheck.proof.attempts import (
+    Attempts,
+    ProofOptions,
+    count_proved_sizes,
+    make_setting,
+    make_unattempted_proof,
+)
+from oneleader.modelcheck.proof.counters.analysis import find_counters
+from oneleader.modelcheck.proof.counters.candidates import CountingClauses
+from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
+from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
+from oneleader.modelcheck.proof.inference.search import InvariantSearch
+from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
+from oneleader.modelcheck.proof.networks import with_reordering
+from oneleader.modelcheck.proof.result import CounterProof, Proof
+from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assumptions
+from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.traversal import walk_with_callees
+
+MAX_COUNTERS = 4
+"""The most counters in a spec. Every subset of them may be tried as the one that becomes sets."""
+TIME_SHARE = 0.8
+"""The fraction of the search time for rewritten specs. The rest is left for the spec as it is written."""
+
+Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
+
+
+def prove_with_counters(
+    protocol: Protocol, options: ProofOptions, run: RunContext, prove: Prover, report_limit: Callable[[str], None]
+) -> Proof | None:
+    """Return a proof for at least one size, or None if the spec has no counters or rewriting them does not help.
+
+    `prove` proves a rewritten spec, and `report_limit` receives the reason why a rewriting fails.
+    """
+    now = time.monotonic()
+    options = replace(options, search_deadline=now + TIME_SHARE * (options.search_deadline - now))
+    network = resolve_assumptions(protocol, options.network, options.faults).network
+    best: Proof | None = None
+    for rewriting in _iter_rewritings(protocol):
+        rewritten = rewrite_counters(protocol, rewriting)
+        if rewritten is None or (rewriting.ignored and _is_violated(rewritten, options, run)):
+            continue
+        lemma = _prove_lemma(protocol, rewriting, options, run) if rewriting.sets else None
+        names = " and ".join(f"`{counter.variable}`" for counter in rewriting.sets)
+        if rewriting.sets and lemma is None:
+            report_limit(f"the prover could not show that no sender is counted twice in {names}")
+            continue
+        proof = prove(rewritten, options, run)
+        if lemma is not None and not all(_covers(lemma, size.size) for size in proof.sizes if size.proved):
+            continue
+        if count_proved_sizes(proof) > (0 if best is None else count_proved_sizes(best)):
+            restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
+            counters = CounterProof(rewriting, network, lemma)
+            best = replace(proof, original=protocol, restricted=restricted, counters=counters)
+        # Ignoring a counter can remove an unsupported construct, but never makes the spec safer.
+        if not any(size.is_unsupported for size in proof.sizes):
+            break
+    return best
+
+
+def _iter_rewritings(protocol: Protocol) -> Iterator[Rewriting]:
+    """Yield the ways to rewrite the counters, most exact first. A spec whose invariants mention them keeps them."""
+    counters = find_counters(protocol)
+    invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
+    is_explained = any(item.is_read_by(node) for node in walk_with_callees(protocol, invariants) for item in counters)
+    if 0 < len(counters) <= MAX_COUNTERS and not is_explained:
+        for number in reversed(range(len(counters) + 1)):
+            for sets in combinations(counters, number):
+                yield Rewriting(sets, tuple(counter for counter in counters if counter not in sets))
+
+
+def _is_violated(protocol: Protocol, options: ProofOptions, run: RunContext) -> bool:
+    """Return whether a short search finds a violation of safety, which spares a futile search for an invariant."""
+    proof = make_unattempted_proof(protocol, options)
+    seconds, states = counterexamples.PREFLIGHT_CHECK_SECONDS, counterexamples.SHALLOW_SEARCH_STATES
+    return counterexamples.explore_checks(proof, seconds, run, protocol.checks[:1], max_states=states) is not None
+
+
+def _covers(lemma: Proof, size: int | None) -> bool:
+    return any(proved.proved and proved.size in (None, size) for proved in lemma.sizes)
+
+
+def _prove_lemma(original: Protocol, rewriting: Rewriting, options: ProofOptions, run: RunContext) -> Proof | None:
+    """Prove that no sender is counted twice, for any number of processes or else for the requested sizes."""
+    protocol = rewrite_counters(original, rewriting, is_lemma=True)
+    if protocol is None:
+        return None
+    run.report(f"proving that no sender is counted twice in {', '.join(item.variable for item in rewriting.sets)}")
+    requested = resolve_assumptions(original, options.network, options.faults)
+    assumptions = replace(requested, network=with_reordering(requested.network))
+    source = partial(CountingClauses, original, rewriting.sets)
+    settings = {FIRST_SIZE: make_setting(protocol, FIRST_SIZE, assumptions)}
+    limited = run.until(options.search_deadline).quiet()
+    with suppress(UnprovableError, SpecError, OutOfTimeError):
+        search = InvariantSearch(" for the counters", source, settings, find_singleton_kinds(protocol), limited)
+        if (invariant := search.find_invariant()) is None:
+            return None
+        proposed = phrase_invariant(protocol, invariant, frozenset())
+        fixed = tuple(size for size in options.sizes if size is not None)
+        for sizes in filter(None, ((None,), fixed)):
+            proof = Attempts(protocol, replace(options, sizes=sizes), assumptions).prove(proposed, assumptions, limited)
+            if count_proved_sizes(proof):
+                return proof
+    run.check()
+    return None

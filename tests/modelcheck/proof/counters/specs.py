@@ -1,0 +1,81 @@
+"""Elections that count votes in an integer."""
+
+
+def edit(text, *replacements):
+    for old, new in replacements:
+        assert old in text, old
+        text = text.replace(old, new)
+    return text
+
+
+ONE_REQUEST = """protocol counted
+process node:
+    durable term: nat = 0
+    durable voted_for: node? = none
+    role: follower | candidate | leader = follower
+    votes: nat = 0
+message request(term: nat)
+message reply(term: nat, granted: bool)
+network: loss, reordering
+faults: restart
+procedure count_vote():
+    votes := votes + 1
+    if 2 * votes > size(node):
+        role := leader
+action stand if role != leader:
+    term := term + 1
+    voted_for := self
+    role := candidate
+    broadcast request(term)
+    votes := 0
+    count_vote()
+on request(t) from c:
+    if t > term:
+        term := t
+        voted_for := none
+        role := follower
+    if t == term and voted_for in {none, c}:
+        voted_for := c
+        send reply(term, true) to c
+    else:
+        send reply(term, false) to c
+on reply(t, granted) from v if role == candidate and t == term and granted:
+    count_vote()
+leader if role == leader with token term
+check small: 3 nodes, term <= 1, votes <= 3, channel <= 2
+"""
+"""A voter may grant its vote again, but a candidate asks only once per term."""
+
+RETRY = "action retry if role == candidate: broadcast request(term)\nleader if"
+ONE_VOTE = edit(ONE_REQUEST, ("leader if", RETRY), ("voted_for in {none, c}", "voted_for == none"))
+COUNTED_TWICE = edit(ONE_REQUEST, ("leader if", RETRY))
+DUPLICATED = edit(ONE_REQUEST, ("loss, reordering", "loss, duplication, reordering"), (", channel <= 2", ""))
+REMEMBERED = edit(
+    DUPLICATED,
+    ("    votes: nat", "    heard: set of node = {}\n    votes: nat"),
+    ("    votes := 0\n", "    heard := {self}\n    votes := 0\n"),
+    ("and granted:\n", "and granted and v not in heard:\n    heard := heard + {v}\n"),
+)
+WITHOUT_OWN_VOTE = edit(
+    ONE_REQUEST,
+    ("    votes := 0\n    count_vote()\n", "    votes := 0\n"),
+    ("if 2 * votes > size(node)", "if is_majority(votes + 1)"),
+    ("procedure", "define is_majority(n: nat): n + n > size(node)\nprocedure"),
+)
+SMALL_RANGE = edit(ONE_REQUEST, ("votes: nat", "votes: int 0..5"), (", votes <= 3", ""))
+PRE_VOTE = edit(
+    ONE_REQUEST,
+    ("    votes: nat", "    willing: nat = 0\n    votes: nat"),
+    ("network:", "message ask()\nmessage agree()\nnetwork:"),
+    (
+        "action stand if role != leader:",
+        (
+            "action sound_out if role != leader:\n    willing := 1\n    broadcast ask()\n"
+            "on ask() from c: send agree() to c\n"
+            "on agree() from v: willing := willing + 1\n"
+            "action stand if role != leader and 2 * willing > size(node):"
+        ),
+    ),
+    ("votes <= 3, channel <= 2", "votes <= 3, willing <= 2, channel <= 1, without restart"),
+)
+"""Answers to an earlier pre-vote are counted again, which is harmless."""

@@ -1,0 +1,86 @@
+"""Elections with vote counters are proved without hints, and only on a network that their counters tolerate."""
+
+import json
+import shutil
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.certificate.write import digest, render_report
+from tests.modelcheck.proof.counters import specs
+
+pytestmark = pytest.mark.slow
+
+
+def prove(text, **options):
+    return api.prove(api.parse(text), **{"sizes": ["any"], "use_stored": False, "search_seconds": 1800, **options})
+
+
+def list_rewritten(result):
+    rewriting = result.proof.counters.rewriting
+    return [[counter.variable for counter in counters] for counters in (rewriting.sets, rewriting.ignored)]
+
+
+@pytest.mark.parametrize("name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED"])
+def test_a_counter_is_proved_for_any_number_of_nodes(name):
+    result = prove(getattr(specs, name))
+    assert result.answer == "proved"
+    assert list_rewritten(result) == [["votes"], []]
+    assert result.to_json()["network"]["duplication"] == (name == "REMEMBERED")
+
+
+def test_a_counter_that_safety_does_not_need_is_ignored():
+    result = prove(specs.PRE_VOTE)
+    assert result.answer == "proved"
+    assert list_rewritten(result) == [["votes"], ["willing"]]
+    assert result.to_json()["recovery"] == []
+
+
+def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
+    result = prove(specs.SMALL_RANGE, sizes=[3, "any"], recovery_seconds=0.01)
+    assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
+
+
+@pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
+def test_a_vote_that_counts_twice_is_a_violation(name):
+    assert prove(getattr(specs, name)).answer == "violated"
+
+
+@pytest.fixture(scope="module")
+def certificate(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("counters") / "certificate"
+    prove(specs.ONE_REQUEST).write_certificate(folder)
+    return folder
+
+
+def test_the_certificate_is_about_the_spec_with_its_counter(certificate):
+    assert api.recheck(certificate, api.parse(specs.ONE_REQUEST)).exit_status == 0
+    assert not json.loads((certificate / "manifest.json").read_text())["network"]["duplication"]
+
+
+def claim_duplication(manifest, folder):
+    manifest["network"]["duplication"] = True
+
+
+def remove_lemma(manifest, folder):
+    shutil.rmtree(folder / "counters")
+    manifest["files"] = {name: value for name, value in manifest["files"].items() if not name.startswith("counters/")}
+
+
+def hide_rewriting(manifest, folder):
+    manifest["network"] = manifest.pop("counters")["network"]
+
+
+def call_it_ignored(manifest, folder):
+    manifest["counters"] |= {"sets": [], "ignored": ["node.votes"]}
+
+
+@pytest.mark.parametrize("forge", [claim_duplication, remove_lemma, hide_rewriting, call_it_ignored])
+def test_a_certificate_that_claims_more_than_its_lemma_is_rejected(certificate, tmp_path, forge):
+    folder = shutil.copytree(certificate, tmp_path / "forged")
+    manifest = json.loads((folder / "manifest.json").read_text())
+    forge(manifest, folder)
+    (folder / "report.md").write_text(render_report(manifest))
+    manifest["files"]["report.md"] = digest((folder / "report.md").read_bytes())
+    (folder / "manifest.json").write_text(json.dumps(manifest))
+    assert api.recheck(folder).exit_status == 1
