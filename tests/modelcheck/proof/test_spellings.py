@@ -3,7 +3,7 @@
 from itertools import combinations
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from oneleader import api
@@ -14,6 +14,7 @@ from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
 from oneleader.spec.show import show
 from oneleader.spec.traversal import contains_node
+from tests.support.profiles import examples
 
 ELECTION = """protocol election
 process node:
@@ -150,3 +151,31 @@ def test_election_in_which_the_collector_appoints_another_node_is_proved():
     )
     result = api.prove(api.parse(text), sizes=["any"], use_stored=False)
     assert result.answer == "proved", result.to_text()
+
+
+REWRITES = {
+    "spelled-out majority": [("quorum(votes)", "size(votes) + size(votes) >= size(node) + 1")],
+    "majority in a definition": [
+        ("if quorum(votes)", "if is_majority(size(votes))"),
+        ("leader if", "define is_majority(n: nat): size(node) < 2 * n\nleader if"),
+    ],
+    "conditional guard": [("role == candidate and t == term", "(if role == candidate then t == term else false)")],
+    "mirrored comparison": [("if t > term:", "if not t <= term:")],
+    "reversed sum": [("term + 1", "1 + term")],
+    "procedure": [
+        ("    term := t\n    voted_for := sender\n", "    follow(t, sender)\n"),
+        ("leader if", "procedure follow(t: nat, other: node):\n    term := t\n    voted_for := other\nleader if"),
+    ],
+}
+"""Edits that preserve the meaning of `ELECTION`. One that finds nothing to replace has no effect."""
+
+
+@pytest.mark.slow
+@settings(max_examples=examples(10))
+@given(st.lists(st.sampled_from(sorted(REWRITES)), min_size=2, unique=True), st.booleans())
+def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_term):
+    text = ELECTION.replace("durable term", "term") if forgets_term else ELECTION
+    for old, new in (replacement for name in names for replacement in REWRITES[name]):
+        text = text.replace(old, new)
+    result = api.prove(api.parse(text), sizes=["any"], use_stored=False, recovery_seconds=0.01)
+    assert result.answer == ("violated" if forgets_term else "proved"), result.to_text()
