@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.discharge import Needs, discharge
+from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
@@ -199,10 +200,13 @@ def discharge_sizes(
     run: RunContext,
     needs: Needs | None = None,
     on_solved: Callable[[SizeProof], None] = lambda _: None,
+    known_uses: Mapping[str, Uses] | None = None,
 ) -> tuple[SizeProof, ...]:
     """Solve the obligations of the named clauses for each requested size."""
     settings = {size: make_setting(protocol, size, assumptions) for size in options.sizes}
-    return discharge(settings, tuple(clauses), options.seconds, run, needs=needs, on_solved=on_solved)
+    return discharge(
+        settings, tuple(clauses), options.seconds, run, needs=needs, known_uses=known_uses, on_solved=on_solved
+    )
 
 
 def list_unfinished_sizes(protocol: Protocol, options: ProofOptions, assumptions: Assumptions) -> tuple[SizeProof, ...]:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Mapping
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
 from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
-from oneleader.modelcheck.proof.encode.obligations import AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal
+from oneleader.modelcheck.proof.encode.obligations import AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.size_problem import (
@@ -41,6 +41,7 @@ def discharge(
     run: RunContext,
     *,
     needs: Needs | None = None,
+    known_uses: Mapping[str, Uses] | None = None,
     earlier: Iterable[SizeProof] = (),
     on_solved: Callable[[SizeProof], None] = lambda _: None,
 ) -> tuple[SizeProof, ...]:
@@ -52,6 +53,7 @@ def discharge(
         seconds: The time limit of each query.
         run: The run that provides the solver threads.
         needs: Hints from invariant inference about the clauses that each goal needs.
+        known_uses: The hypotheses that sufficed for each goal in an earlier run. They are tried first.
         earlier: Proofs for a subset of the clauses. Their goals keep their hypotheses, and are not solved again.
         on_solved: Receives the result of each size, so that a caller can keep it if the others are interrupted.
 
@@ -70,6 +72,7 @@ def discharge(
     )
     proofs: dict[int | None, SizeProof] = {}
     uses: defaultdict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
+    uses.update({name: dict(goal_uses) for name, goal_uses in (known_uses or {}).items()})
     with open_z3_pool(run) as pool:
         queue = SolverQueue(pool, seconds)
         brief_queue = SolverQueue(pool, min(seconds, FIRST_ATTEMPT_SECONDS))

@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.attempts import (
     make_proof,
     make_setting,
 )
-from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX
+from oneleader.modelcheck.proof.encode.obligations import IMPLIED_PREFIX, list_state_properties
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
@@ -32,7 +32,12 @@ from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import SizeProof, is_hopeless
 from oneleader.modelcheck.proof.statements import describe_claims_under, extract_claim_names
-from oneleader.modelcheck.proof.stored_invariants import is_unedited_template, list_stored_invariants
+from oneleader.modelcheck.proof.stored_invariants import (
+    SolverHints,
+    is_unedited_template,
+    list_stored_invariants,
+    load_hints,
+)
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
 from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
 
@@ -64,18 +69,22 @@ def prove_from_stored(
         attempts = Attempts(append_clauses(protocol, clauses), options, assumptions)
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
-            proof = replace(prove_with_own_clauses(attempts, run), original=protocol, inferred=clauses)
+            hints = load_hints(protocol) if clauses is previous else SolverHints()
+            proof = replace(prove_with_own_clauses(attempts, run, hints), original=protocol, inferred=clauses)
             if is_best_possible(proof):
                 return proof
             on_partial(proof)
     return None
 
 
-def prove_with_own_clauses(attempts: Attempts, run: RunContext) -> Proof:
+def prove_with_own_clauses(attempts: Attempts, run: RunContext, hints: SolverHints = SolverHints()) -> Proof:
     """Prove with the spec's own clauses as the invariant, adding the standard properties that they do not imply."""
     protocol, assumptions = attempts.protocol, attempts.assumptions
     clauses = _list_own_clauses(attempts)
-    sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run)
+    if hints.clauses:
+        stated = {claim.name for claim in list_state_properties(make_setting(protocol, None, assumptions))}
+        clauses = tuple(dict.fromkeys((*(name for name in hints.clauses if name in stated), *clauses)))
+    sizes = discharge_sizes(protocol, clauses, attempts.options, assumptions, run, known_uses=hints.uses)
     if only_implications_fail(sizes) and (obligations := list_open_obligations(sizes)):
         # These properties are not implied by the spec's clauses, but may be inductive together with them.
         properties = [name.removeprefix(IMPLIED_PREFIX) for name in obligations]

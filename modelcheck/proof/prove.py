@@ -35,7 +35,12 @@ from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers, z3_version
 from oneleader.modelcheck.proof.statements import format_fault_kinds
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
+from oneleader.modelcheck.proof.stored_invariants import (
+    SolverHints,
+    load_previous_invariant,
+    save_hints,
+    save_invariant,
+)
 from oneleader.modelcheck.proof.suggestions import suggest_clauses
 from oneleader.modelcheck.search.verdict import Verdict
 from oneleader.spec.protocol import Check, Protocol
@@ -143,6 +148,8 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         proof = _add_recovery(task, proof, run)
         if _may_reuse(task, run) and proof.inferred and proof.counters is None:
             save_invariant(protocol, format_clauses(proof.inferred))
+            uses = next((size.uses for size in proof.sizes if size.size is None), {})
+            save_hints(protocol, SolverHints(proof.clauses, uses))
         return proof, None
     if violations:
         return proof, violations[0]

@@ -92,7 +92,7 @@ QUANTIFIER_FREE_TACTIC = "(then solve-eqs (using-params smt :auto_config false :
 """Inlines the named subterms and turns off relevancy propagation, which halves the time of large recovery queries."""
 
 FULL_CORE_SHARE = 0.8
-"""The share of its time limit that a query must have spent on a core for a timeout to be final."""
+"""The share of its time that a script must have spent on a core for a timeout to be final."""
 MAX_SLOWDOWN = 10.0
 """The largest factor by which a time limit is extended on a busy machine."""
 
@@ -210,12 +210,15 @@ def _run_z3(text: str, seconds: float, reuses_context: bool = False) -> str:
         _thread.running.remove(context)
 
 
-def _run_z3_with_cpu_limit(text: str, seconds: float) -> str:
-    """Run a single query. If it timed out because it had only a part of a core, run it again for longer."""
+def _run_z3_with_cpu_limit(text: str, seconds: float, reuses_context: bool = False) -> str:
+    """Run a script. If a query timed out because it had only a part of a core, run the script again for longer.
+
+    Z3's own limit counts wall time. Its resource limit counts steps whose cost varies too much between queries.
+    """
     started, cpu_started = time.monotonic(), time.thread_time()
-    output = _run_z3(text, seconds)
+    output = _run_z3(text, seconds, reuses_context)
     elapsed, used = time.monotonic() - started, time.thread_time() - cpu_started
-    if elapsed < seconds or used > FULL_CORE_SHARE * seconds or not output.startswith(UNDECIDED):
+    if elapsed < seconds or used > FULL_CORE_SHARE * elapsed or set(UNDECIDED).isdisjoint(output.splitlines()):
         return output
     return _run_z3(text, seconds * min(elapsed / max(used, 1e-3), MAX_SLOWDOWN))
 
@@ -234,7 +237,7 @@ def z3_values(text: str, seconds: float, run: RunContext = DEFAULT_RUN) -> tuple
 
 
 def z3_answers(text: str, seconds: float, reuses_context: bool = False) -> list[SolverResponse]:
-    """Return Z3's answer to each query of an SMT-LIB script, with a time limit per query.
+    """Return Z3's answer to each query of an SMT-LIB script, with a limit in CPU seconds per query.
 
     Creating a context takes as long as solving a small script. With `reuses_context`, the scripts of one thread share
     a context, which is reset in between. Earlier scripts still influence Z3's heuristics, so use this only for queries
@@ -243,7 +246,7 @@ def z3_answers(text: str, seconds: float, reuses_context: bool = False) -> list[
     Raises:
         MissingSolverError: Z3 is not installed.
     """
-    output = _run_z3(text, seconds, reuses_context)
+    output = _run_z3_with_cpu_limit(text, seconds, reuses_context)
     results: list[SolverResponse] = []
     for line in output.splitlines():
         if line.startswith("(error"):

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import json
+import zlib
+from collections.abc import Iterator, Mapping
+from dataclasses import field
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import load_entry, store_entry
+from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -40,6 +45,33 @@ def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]
 def save_invariant(protocol: Protocol, text: str) -> None:
     """Save the clauses of a proof for the next version of the spec."""
     store_entry(_make_key(protocol), text)
+
+
+@immutable
+class SolverHints:
+    """The clauses of an earlier invariant, and the hypotheses with which each goal held for any number of processes.
+
+    The solver may time out on a goal with all hypotheses although it proves it at once with these.
+    """
+
+    clauses: tuple[str, ...] = ()
+    uses: Mapping[str, Uses] = field(default_factory=dict)
+
+
+def save_hints(protocol: Protocol, hints: SolverHints) -> None:
+    """Save the hints for the invariant that `save_invariant` has saved."""
+    content = zlib.compress(json.dumps([hints.clauses, hints.uses]).encode())
+    store_entry(f"hints for the {_make_key(protocol)}", content.hex())
+
+
+def load_hints(protocol: Protocol) -> SolverHints:
+    text = load_entry(f"hints for the {_make_key(protocol)}")
+    if text is None:
+        return SolverHints()
+    clauses, uses = json.loads(zlib.decompress(bytes.fromhex(text)))
+    return SolverHints(
+        tuple(clauses), {name: {goal: tuple(used) for goal, used in goals.items()} for name, goals in uses.items()}
+    )
 
 
 def _make_key(protocol: Protocol) -> str:

@@ -96,7 +96,7 @@ class _Pattern:
         self.receiver = receiver
         parts = message.parts or (None,) * len(message.parameters)
         self.fields = tuple(
-            ir.Local(first_identity - at, name, type_, part_of=part and part.of)
+            ir.Local(first_identity - at, name, type_, part_of=part.of if part else None)
             for at, ((name, type_), part) in enumerate(zip(message.parameters, parts, strict=True))
         )
         self.rounds = [field for field in self.fields if isinstance(field.type, NatType)]
@@ -252,4 +252,4 @@ def _differ(left: ir.Expression, right: ir.Expression) -> ir.Expression:
 
 
 def _imply(premises: Conditions, conclusion: ir.Expression) -> ir.Expression:
-    return ir.Logical(ir.Connective.IMPLIES, conjoin_expressions(premises), conclusion) if premises else conclusion
+    return ir.Logical(ir.Connective.IMPLIES, conjoin_expressions([*premises]), conclusion) if premises else conclusion

@@ -7,6 +7,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof import own_clauses, size_solver
 from oneleader.modelcheck.proof.stored_invariants import save_invariant
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
@@ -76,6 +77,17 @@ def test_sizes_that_the_previous_invariant_proves_survive_a_search_that_runs_out
     result = api.prove(api.parse(broken_above_three), sizes=[3, 4], search_seconds=1e-9)
     assert result.answer != "proved"
     assert [size.proved for size in result.proof.sizes] == [True, False]
+
+
+def test_second_proof_starts_from_the_hypotheses_of_the_first(monkeypatch):
+    first = api.prove(api.parse(SPEC), sizes=["any"]).proof
+    with monkeypatch.context() as patch:
+        # Unsat cores are requested only for goals that have no known hypotheses.
+        patch.setattr(size_solver, "_parse_core", lambda _: pytest.fail("a goal was solved with all hypotheses"))
+        patch.setattr(own_clauses, "_are_own_clauses_inductive", lambda *_: True)
+        second = api.prove(api.parse(SPEC), sizes=["any"]).proof
+    assert second.proved
+    assert second.sizes[0].uses.items() >= first.sizes[0].uses.items()
 
 
 def test_comparison_uses_the_previous_invariant():
