@@ -15,7 +15,7 @@ INTRODUCTION = """\
 # Command reference
 
 This page has the same information as `oneleader COMMAND --help`. [Conventions and file formats](formats.md) describes
-exit statuses, durations and JSON output.
+exit statuses, durations and JSON output. An option without a default has no effect unless you pass it.
 """
 COMMON_OPTION_COUNT = 3
 """An option is described only once if this many commands share it."""
@@ -31,7 +31,7 @@ def render_cli_reference() -> str:
     counts = Counter(row for command in commands.values() for row in _list_rows(command))
     common = sorted(row for row, count in counts.items() if count >= COMMON_OPTION_COUNT and row[0].startswith("`-"))
     parts += ["\n## Common options\n\nEach command lists those of these options that it accepts.\n"]
-    parts.extend(_render_table(common))
+    parts.extend(_render_options(common))
     for name, command in commands.items():
         parts.extend(_render_command(name, command, common))
     return "\n".join(parts) + "\n"
@@ -45,11 +45,15 @@ def _list_rows(command: click.Command) -> Iterator[Row]:
         yield f"`{spelling}`", description, default
 
 
-def _render_table(rows: list[Row]) -> Iterator[str]:
-    if rows:
-        yield "| Argument or option | Description | Default |\n|---|---|---|"
-    for row in rows:
-        yield "| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |"
+def _render_options(rows: list[Row]) -> Iterator[str]:
+    for spelling, description, default in rows:
+        is_obvious = default in ("", "off", "none", "no limit", "not saved")
+        yield f"- {spelling}: {description}" + ("" if is_obvious else f" Default: {default}.")
+
+
+def _name_option(spelling: str) -> str:
+    """Return the spellings of an option without the name of its value."""
+    return re.sub(r" [A-Z=]+`", "`", spelling)
 
 
 def _render_command(name: str, command: click.Command, common: list[Row]) -> Iterator[str]:
@@ -58,8 +62,8 @@ def _render_command(name: str, command: click.Command, common: list[Row]) -> Ite
     for paragraph in command.help.split("\n\n"):
         yield f"```text\n{paragraph[2:]}\n```\n" if paragraph.startswith("\b") else f"{paragraph}\n"
     rows = list(_list_rows(command))
-    yield from _render_table([row for row in rows if row not in common])
-    if spellings := [row[0] for row in rows if row in common]:
+    yield from _render_options([row for row in rows if row not in common])
+    if spellings := [_name_option(row[0]) for row in rows if row in common]:
         yield f"\n[Common options](#common-options): {', '.join(spellings)}."
     if command.epilog:
         examples = [line.removeprefix("  ") for line in command.epilog.splitlines()[2:]]

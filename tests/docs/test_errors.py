@@ -1,6 +1,6 @@
 """The diagnostics catalogue covers every code, and docs/reference/diagnostics.md is generated from it.
 
-The catalogue ships with the language server, which links to it. The manual's page adds the real output of each example
+The catalogue ships with the language server, which links to it. The manual's page adds the real message of each example
 and links to the language reference. Run this file with `UPDATE_GOLDEN=1` to regenerate the page.
 """
 
@@ -14,7 +14,6 @@ from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.models import build_models
 from oneleader.spec.diagnostics import Diagnostic, SpecError
-from oneleader.spec.render import render, summarize_diagnostics
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from tests.docs.errors_support import CATALOGUE, EXAMPLES
@@ -25,6 +24,8 @@ from tests.paths import ROOT
 PAGE = ROOT / "docs" / "reference" / "diagnostics.md"
 LANGUAGE = PAGE.with_name("language.md")
 NOTICE = "<!-- Generated from oneleader/tools/lsp/errors.md by `UPDATE_GOLDEN=1 pytest tests/docs/test_errors.py`. -->"
+PREAMBLE = "protocol p\nprocess node:\n    term: nat = 0\n"
+PREAMBLE_NOTE = f"An example that has no `protocol` line continues these three lines:\n\n```text\n{PREAMBLE}```\n\n"
 EXAMPLE = re.compile(r"(^```elect wrong\n.*?^```\n)", flags=re.MULTILINE | re.DOTALL)
 SECTION_TITLE = re.compile(r'"([A-Z][a-z ]+)"')
 """The catalogue refers to a section of the language reference by its title in quotes."""
@@ -50,9 +51,12 @@ def test_example_raises_only_its_own_code(example: Block) -> None:
 
 def test_reference_page_is_current() -> None:
     pieces = EXAMPLE.split(CATALOGUE.read_text(encoding="utf-8"))
-    page = [NOTICE, "\n\n", pieces[0]]
+    introduction, heading, rest = pieces[0].partition("# E01")
+    page = [NOTICE, "\n\n", introduction, PREAMBLE_NOTE, heading, rest]
     for example, fenced, explanation in zip(EXAMPLES, pieces[1::2], pieces[2::2], strict=True):
-        page += [fenced, f"\n```text\n{printed(example.text)}```\n", SECTION_TITLE.sub(link_to_section, explanation)]
+        shortened = fenced.replace(f"wrong\n{PREAMBLE}", "wrong\n") if fenced.count("\n") > 5 else fenced
+        linked = SECTION_TITLE.sub(link_to_section, explanation)
+        page += [shortened, f"\n{quote_messages(example.text)}", linked.replace(" in the language reference.", ".")]
     assert_golden(PAGE, "".join(page))
 
 
@@ -62,10 +66,13 @@ def link_to_section(title: re.Match[str]) -> str:
     return f"[{title[1]}]({LANGUAGE.name}#{anchor})"
 
 
-def printed(text: str) -> str:
-    """What is printed about a spec, but for the line that counts."""
-    source, found = diagnostics(text)
-    return render(source, found).removesuffix(f"\n{summarize_diagnostics(found)}\n")
+def quote_messages(text: str) -> str:
+    """Return the messages about a spec without their source lines, which the page shows just above."""
+    lines = []
+    for diagnostic in diagnostics(text)[1]:
+        severity = "error" if diagnostic.is_error else "warning"
+        lines += [f"{severity}: {diagnostic.message}", *([f"help: {diagnostic.help}"] if diagnostic.help else [])]
+    return "```text\n" + "".join(f"{line}\n" for line in dict.fromkeys(lines)) + "```\n"
 
 
 def diagnostics(text: str) -> tuple[Source, tuple[Diagnostic, ...]]:
