@@ -7,9 +7,10 @@ verdict is the same as without it.
 from __future__ import annotations
 
 import mmap
+import os
 import signal
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self
 
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
 MAX_WORKERS = 3
 MEMORY_DIVISOR = 4
 """The workers share this part of the default memory limit, which is what that limit leaves free."""
+NICENESS = 3
+"""Halves the weight of a worker's threads, so that they leave a core to the serial work of the first process."""
 PROGRESS_BYTES = 256
 FREE, CLAIMED = 0, 1
 
@@ -72,9 +75,7 @@ class BackgroundExplorer:
         count = min(self._options.limits.threads - 1, len(unclaimed), MAX_WORKERS)
         memory_bytes = get_default_memory_limit() // MEMORY_DIVISOR // count
         with suppress(OSError, NotImplementedError):  # The system refuses to fork, or has no semaphores.
-            pool = self._cleanup.enter_context(
-                process_pool(count, lambda: nullcontext(self._work), stop_signal=signal.SIGINT)
-            )
+            pool = self._cleanup.enter_context(process_pool(count, self._open_worker, stop_signal=signal.SIGINT))
             self._futures = {index: pool.submit(call_worker, (index, memory_bytes)) for index in reversed(unclaimed)}
             self.is_active = True
 
@@ -100,6 +101,11 @@ class BackgroundExplorer:
     def _read_progress(self, index: int) -> str:
         line = self._progress[index * PROGRESS_BYTES : (index + 1) * PROGRESS_BYTES]
         return line.rstrip(b"\0").decode(errors="ignore")
+
+    def _open_worker(self) -> AbstractContextManager[Callable[[Any], object]]:
+        with suppress(OSError):
+            os.nice(NICENESS)
+        return nullcontext(self._work)
 
     def _work(self, task: tuple[int, int]) -> object:
         """Explore a model in a worker, and return its serialized result if that is final."""

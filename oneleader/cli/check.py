@@ -46,7 +46,13 @@ from oneleader.modelcheck.native.precompile import allow_precompilation, start_e
 from oneleader.modelcheck.render.report import report
 from oneleader.modelcheck.search.checks import Options
 from oneleader.modelcheck.search.exploration import RemarkCallback
-from oneleader.modelcheck.search.options import CHECK_THRESHOLD_STATES, Choice, EngineKind, Sampling
+from oneleader.modelcheck.search.options import (
+    CHECK_THRESHOLD_STATES,
+    POR_THRESHOLD_STATES,
+    Choice,
+    EngineKind,
+    Sampling,
+)
 from oneleader.modelcheck.search.verdict import Exploration, Verdict
 from oneleader.spec.protocol import LIVENESS_KINDS, Protocol
 
@@ -214,7 +220,10 @@ def _build_plan(protocol: Protocol, request: CheckOptions) -> CheckPlan:
 
 def _choose_engine(request: CheckOptions) -> Choice:
     is_native = not request.sample and request.engine != EngineKind.PYTHON.value
-    reduce_after = CHECK_THRESHOLD_STATES if request.reduce_after is None else request.reduce_after
+    # These options need fully optimized builds, so a second search costs seconds.
+    is_slow_to_compile = request.hash_compaction or any((request.resume, request.disk, request.on))
+    threshold = POR_THRESHOLD_STATES if is_slow_to_compile else CHECK_THRESHOLD_STATES
+    reduce_after = threshold if request.reduce_after is None else request.reduce_after
     if reduce_after < 1:
         fail("--reduce-after: expected 1 or more")
     if request.reduce_after is not None and (request.without or request.depth is not None or not is_native):

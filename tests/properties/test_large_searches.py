@@ -6,12 +6,12 @@ from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
-from hypothesis import assume, event, given
+from hypothesis import assume, event, given, settings
 from hypothesis import strategies as st
 
 from oneleader.modelcheck.analysis.abstraction import SLICED, find_abstraction
 from oneleader.modelcheck.analysis.reductions import ALL, compute_reductions, steps_commute
-from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.liveness import recovers, reference_recovers
 from oneleader.modelcheck.liveness.model_preparation import prepare_model
 from oneleader.modelcheck.liveness.packed_graph import compile_with_goals, open_graph
@@ -20,12 +20,15 @@ from oneleader.modelcheck.native.emit_context import goals_of
 from oneleader.modelcheck.native.partial_order.local_states import list_states_without_messages
 from oneleader.modelcheck.search.checks import Options, explore
 from oneleader.modelcheck.search.options import Choice, EngineKind
-from oneleader.modelcheck.semantics.model import State
+from oneleader.modelcheck.semantics.model import Model, State
+from oneleader.modelcheck.semantics.properties import list_checked_properties
+from oneleader.spec.protocol import Assign, Constant, Handler, OnMessage, Pass
 from tests.compiler import needs_compiler
 from tests.properties.liveness_support import drawn
 from tests.properties.protocols import Explored, lossy_models, models, timed_models
 from tests.properties.test_liveness import claims, is_small
 from tests.properties.test_partial_order import commuting_models
+from tests.support.profiles import examples
 
 pytestmark = [needs_compiler, pytest.mark.usefixtures("quickly_compiled")]
 
@@ -52,7 +55,7 @@ def test_local_states_are_those_of_the_reachable_states(found: Explored, data: s
     assert listed == set(map(project, reference_recovers.find_reachable_states(model)))
 
 
-@drawn
+@settings(drawn, max_examples=examples(30))
 @given(st.one_of(commuting_models(), models(limit=300)), st.data())
 def test_staged_and_reduced_recovers_matches_reference(found: Explored, data: st.DataObject) -> None:
     assume(claims(found))
@@ -71,16 +74,38 @@ def test_staged_and_reduced_recovers_matches_reference(found: Explored, data: st
         assert expected.needs_old_messages is False
 
 
-@drawn
-@given(st.one_of(timed_models(), lossy_models()))
-def test_abstraction_changes_only_the_statistics(found: Explored) -> None:
+def _strip_handlers(found: Explored, choice: int) -> Model:
+    """Keep at most the assignments in the handlers of one message, because random messages are rarely irrelevant."""
+    protocol = found.model.protocol
+    if not protocol.messages:
+        return found.model
+    name = protocol.messages[choice // 2 % len(protocol.messages)].name
+
+    def strip(handler: Handler) -> Handler:
+        if not isinstance(handler.event, OnMessage) or handler.event.message != name:
+            return handler
+        kept = (part for part in handler.body if isinstance(part, Assign) and isinstance(part.value, Constant))
+        return replace(handler, body=(*(kept if choice % 2 else ()), Pass()))
+
+    return replace(found.model, protocol=replace(protocol, handlers=tuple(map(strip, protocol.handlers))))
+
+
+@settings(drawn, max_examples=examples(30))
+@given(
+    st.one_of(
+        timed_models().map(lambda found: found.model),
+        st.builds(_strip_handlers, st.one_of(timed_models(), lossy_models()), st.integers(0, 9)),
+    )
+)
+def test_abstraction_changes_only_the_statistics(whole: Model) -> None:
     reference = Options(choice=Choice(EngineKind.PYTHON))
-    searched = explore(found.model, reference.with_limits(stop_at_violation=False)).outcome
+    searched = explore(whole, reference.with_limits(stop_at_violation=False, max_states=3000)).outcome
+    assume(searched is not None and searched.status is not Status.DEPTH)
     violated = {hit.checked.name for hit in searched.violations}
-    names = {claim.name for claim in found.model.protocol.properties}
-    eligible = {name for name in names if find_abstraction(replace(found.model, only=frozenset({name}))) is not None}
+    names = {claim.name for claim in whole.protocol.properties}
+    eligible = {name for name in names if find_abstraction(replace(whole, only=frozenset({name}))) is not None}
     for only in (eligible, eligible - violated, sorted(eligible - violated)[:1]):
-        model = replace(found.model, only=frozenset(only))
+        model = replace(whole, only=frozenset(only))
         expected, actual = explore(model, reference), explore(model, Options(choice=Choice(reduced_after=1)))
         event(f"{actual.answer}, {actual.outcome.abstractions}")
         assert (actual.answer, actual.properties) == (expected.answer, expected.properties)
@@ -91,3 +116,18 @@ def test_abstraction_changes_only_the_statistics(found: Explored) -> None:
                 assert set() < actual.outcome.reached <= expected.outcome.reached
             else:
                 assert actual.outcome.reached == expected.outcome.reached
+
+
+@settings(drawn, max_examples=examples(60))
+@given(st.builds(_strip_handlers, st.one_of(timed_models(400), lossy_models()), st.integers(0, 9)), st.data())
+def test_abstraction_reaches_all_that_the_model_does(whole: Model, data: st.DataObject) -> None:
+    name = data.draw(st.sampled_from([item.name for item in list_checked_properties(whole)]))
+    model = replace(whole, only=frozenset({name}))
+    abstraction = find_abstraction(model)
+    assume(abstraction is not None)
+    options = Options(Limits(stop_at_violation=False, max_states=3000), Choice(EngineKind.PYTHON))
+    concrete, abstract = (explore(searched, options).outcome for searched in (model, abstraction.model))
+    assume(abstract is not None and abstract.status is not Status.DEPTH)
+    event(str(abstraction.names))
+    assert {hit.checked.name for hit in concrete.hits} <= {hit.checked.name for hit in abstract.hits}
+    assert concrete.covered <= abstract.covered | abstraction.omitted_points

@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from oneleader.api.checking import check as check_protocol
+from oneleader.modelcheck.base.outcome import Limits
+from oneleader.modelcheck.liveness.recovers import check_recovers
 from oneleader.modelcheck.render.report import report
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -96,3 +98,11 @@ def test_default_network_discloses_hidden_dead_end() -> None:
     result = run_cli("check", spec, "--network", "loss, duplication, reordering", "--within", "3 nodes, term <= 3")
     assert result.returncode == HOLDS
     assert result.stdout.endswith("holds within bounds (all_follow: only if old messages can still arrive)\n")
+
+
+@pytest.mark.parametrize(("text", "needs_old_messages"), [(ASKS_ONCE, True), (RETRIES, False)], ids=["once", "retries"])
+def test_local_states_decide_only_a_recovery_without_old_messages(text: str, needs_old_messages: bool) -> None:
+    checked = model(text, "2 nodes")
+    found = check_recovers(checked, checked.protocol.properties[0], Limits(), may_reduce=True)
+    assert found.holds and found.needs_old_messages is needs_old_messages
+    assert found.ignores_messages is not needs_old_messages
