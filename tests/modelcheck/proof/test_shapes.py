@@ -30,6 +30,7 @@ BROKEN = {
     "quorum_lease": ("bound: bool = true", "bound: bool = false"),
     "late_lease": ("expiry: 7 s", "expiry: 6 s"),
     "lock_server": ("ready: bool = false", "ready: bool = true"),
+    "fenced_lock": (" and s >= latest", ""),
     "read_lease": ("on start:\n    promised := true", "on start:\n    promised := false"),
     "renewed_lease": ("reset lease since probe", "reset lease"),
     "follower_lease": ("t < term or loyal or state", "t < term or state"),

@@ -2,7 +2,8 @@
 
 A message with flags often plays several roles, such as a pre-vote, a vote and a refusal. Each role becomes a fact type.
 A reply that omits a number of its request means little on its own, so it is also joined with that request.
-A grant of a lease matters only while it is current, so it is joined with the receiver whose round it carries.
+A grant of a lease matters only while it is current, so it is joined with the receiver whose round it carries. The
+same goes for a release.
 """
 
 from __future__ import annotations
@@ -58,7 +59,8 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 derived.append(role)
                 if fact.declared_name in collected and send.trigger is not None:
                     derived += _join_with_request(role, requests[send.trigger.message], send)
-                if _list_granted_leases(protocol, send) and len(role.flags) == _count_flags(fact, send, tested):
+                is_about_lease = _list_granted_leases(protocol, send) or _is_release(protocol, fact.declared_name)
+                if is_about_lease and len(role.flags) == _count_flags(fact, send, tested):
                     derived += _join_with_receiver(protocol, role, send, place)
     return tuple(dict.fromkeys((*facts, *derived)))
 
@@ -131,6 +133,17 @@ def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
         if send.statement.span in grants or (starts_lease and not grants):
             leases.append(pair.lease)
     return leases
+
+
+def _is_release(protocol: Protocol, name: str) -> bool:
+    """Return whether a holder's message changes the state of a server, but renews no promise."""
+    message = protocol.message(name)
+    effects = [effect for effect in list_effects(protocol) if effect.trigger and effect.trigger.message == name]
+    return any(isinstance(effect.statement, Assign) for effect in effects) and any(
+        pair.lease.kind == message.sender != message.receiver == pair.promise.kind
+        and not any(resets(protocol, effect.handler, pair.promise) for effect in effects)
+        for pair in list_timer_pairs(protocol)
+    )
 
 
 def _count_flags(fact: Fact, send: Effect, tested: Sequence[frozenset[Local]]) -> int:

@@ -257,7 +257,11 @@ def _make_frame(
     if any(fact.is_current_grant for fact in facts):
         ordered = ()
         fixed |= {place * width + at for place, fact in enumerate(facts) for at in _list_irrelevant_columns(fact)}
-    pairs = product(range(width), range(width, len(columns))) if len(facts) > 1 else combinations(range(width), 2)
+    pairs = list(combinations(range(width), 2))
+    if len(facts) > 1:
+        pairs = list(product(range(width), range(width, len(columns))))
+        for start, fact in zip((0, width), facts, strict=True):
+            pairs += [(start + field, start + held) for field, held in _list_receiver_pairs(fact)]
     constants: dict[ir.Constant, int] = {}
     literals = []
     for at, column in enumerate(columns):
@@ -279,6 +283,14 @@ def _make_frame(
             every = COMPARISONS if comparison_sort(item) == WIDE or process_in(item) in ordered else EQUALITY_MASKS
             literals += [Literal(left, right, ways, is_plain) for ways in every]
     return Frame(facts, joined, tuple(constants), tuple(literals))
+
+
+def _list_receiver_pairs(fact: Fact) -> list[tuple[int, int]]:
+    """Return the pairs of a number in a current grant or release and one of its receiver, which may be out of date."""
+    numbers = [at for at, column in enumerate(fact.columns) if comparison_sort(column.type) == WIDE]
+    tied = [at for at, _ in fact.ties]
+    fields = [at for at in numbers if fact.is_current_grant and fact.columns[at] in fact.bound and at not in tied]
+    return list(product(fields, (at for at in numbers if fact.columns[at] not in fact.bound)))
 
 
 def _list_irrelevant_columns(fact: Fact) -> list[int]:

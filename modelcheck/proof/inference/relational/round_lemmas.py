@@ -95,20 +95,23 @@ class _Round:
             *flags,
             *(ir.Compare(ir.Comparison.GREATER, number, own) for number in self._list_terms(owner) if number != own),
         ]
-        modes = [
-            has_value(column, value)
-            for column in owner.columns
-            if isinstance(column, ir.Read)
-            for value in list_mode_values(column)
-        ]
         for sign in signs:
             yield self._make_lemma(owner, [sign], [is_ahead], f"{name} is superseded", f"a quorum has a later {name}")
         is_lost = [is_ahead, *self._list_silence_conditions()]
         role = f"a quorum has a later {name} and has not answered the current round"
-        pairs = (pair for pair in product(modes, signs) if pair[0] != pair[1])
-        for premises in dict.fromkeys(map(frozenset, (*combinations(signs, 1), *pairs))):
-            ordered = [item for item in dict.fromkeys((*modes, *signs)) if item in premises]
-            yield self._make_lemma(owner, ordered, is_lost, "round is lost", role)
+        for premises in dict.fromkeys(product(self._list_waiting_modes(), signs)) or combinations(signs, 1):
+            yield self._make_lemma(owner, list(dict.fromkeys(premises)), is_lost, "round is lost", role)
+
+    def _list_waiting_modes(self) -> list[ir.Expression]:
+        """Return the values of the flags and roles that are tested before a reply has any effect."""
+        effects = (
+            item for item in list_effects(self._protocol) if item.trigger and item.trigger.message == self._reply
+        )
+        tested = {name for _, name in find_reads(self._protocol, tuple(item.tests for item in effects))}
+        columns = (
+            column for column in self._owner.columns if isinstance(column, ir.Read) and column.variable in tested
+        )
+        return [has_value(column, value) for column in columns for value in list_mode_values(column)]
 
     def _list_silence_conditions(self) -> list[ir.Expression]:
         """Return the conditions that a process has not been counted, and has no current reply in flight."""
