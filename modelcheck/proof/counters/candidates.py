@@ -15,6 +15,7 @@ from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_count
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, make_sample
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, ClauseSource, InvariantPart, Rank
+from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_armed_lemmas
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.inference.small_state import State
@@ -153,6 +154,7 @@ class _Candidates:
             yield from self._iter_answered(reply)
             yield from self._iter_remembered(reply)
         yield from self._iter_counted()
+        yield from iter_armed_lemmas(self._protocol)
 
     def _list_reads(self, process: ir.Local) -> list[ir.Read]:
         assert isinstance(process.type, ProcessType)

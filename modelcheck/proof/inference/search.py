@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.checkpoint.result_cache import CacheEntry
-from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT
+from oneleader.modelcheck.proof.encode.claims import MINORITY_CANNOT_ELECT, list_well_formedness_claims
 from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_state_properties, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
@@ -167,6 +167,12 @@ def _build_invariant(backward: BackwardSearch) -> Invariant:
         goal = target.name if isinstance(target, Goal) else target
         for place, parts in backward.used[target].items():
             for name in (goal, *([MINORITY_CANNOT_ELECT] if target == Goal(LEADER_HOLDS_QUORUM) else [])):
+                needs[place.name, name] = tuple(dict.fromkeys((*needs.get((place.name, name), ()), *parts)))
+    setting = backward.worlds[0].world.setting
+    if setting.protocol.timed:  # The search assumes that `reset ... since` does not fail, but the solver must prove it.
+        clocks = [claim.name for claim in list_well_formedness_claims(setting)]
+        for place, parts in backward.used.get(Goal(FAILURE), {}).items():
+            for name in (*clocks, *(goal for step, goal in needs if step == place.name)) if parts else ():
                 needs[place.name, name] = tuple(dict.fromkeys((*needs.get((place.name, name), ()), *parts)))
     return _eliminate_backers(Invariant(tuple(part for part in needed_goals if not isinstance(part, Goal)), needs))
 

@@ -10,16 +10,18 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
 from oneleader.modelcheck.proof.inference.relational.frames import build_frames
 from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
+from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import format_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.searches import plan_searches
+from oneleader.modelcheck.proof.searches import make_search_settings, plan_searches
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
 
@@ -152,6 +154,31 @@ def test_search_stops_at_once_if_a_lease_relies_on_its_delay():
     lines = []
     assert not prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)).proved
     assert any(line.startswith("one_runs does not hold") for line in lines)
+
+
+@pytest.mark.slow
+def test_lease_that_counts_its_grants_is_proved():
+    protocol = load(
+        "quorum_lease",
+        ("grants: set of node = {}", "grants: nat = 0"),
+        ("grants := {}", "grants := 0"),
+        ("grants + {grantor}", "grants + 1"),
+        ("quorum(grants)", "2 * grants > size(node)"),
+        (", duplication", ""),
+        ("round <= 1", "round <= 1, grants <= 3"),
+    )
+    assert prove(protocol, PATIENT).proved
+
+
+@pytest.mark.slow
+def test_solver_is_told_why_a_timer_may_count_from_another():
+    protocol = load("quorum_lease")
+    settings = make_search_settings(protocol, resolve_assumptions(protocol))
+    settings = {size: replace(item, protocol=add_backers(item.protocol)) for size, item in settings.items()}
+    needs = InvariantSearch("", FrameClauses, settings, frozenset(), RunContext()).find_invariant().needs
+    (step,) = (step for (step, goal), parts in needs.items() if goal == "failure" and parts)
+    assert all(set(needs[step, "failure"]) <= set(parts) for (name, _), parts in needs.items() if name == step)
+    assert (step, "clock_of_node_deadline") in needs
 
 
 def fill_templates(protocol):

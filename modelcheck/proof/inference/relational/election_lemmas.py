@@ -26,7 +26,9 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
     contains_node,
+    find_nodes,
     find_reads,
+    list_bodies,
     list_free_locals,
     substitute_locals,
     substitute_part,
@@ -182,6 +184,17 @@ def iter_deadline_lemmas(protocol: Protocol) -> Iterator[Lemma]:
                 in_time = ir.Compare(ir.Comparison.LESS_EQUAL, column, ir.Constant(clock.longest, NAT))
                 role = f"the {clock.timer} timer is never overdue"
                 yield Lemma(make_universal_implication([fact], [], in_time), f"{clock.timer} fires in time", role)
+
+
+def iter_armed_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield lemmas stating that a timer from which another one counts is armed in some mode, as the reset requires."""
+    for fact in (fact for fact in list_fact_types(protocol) if fact.form is Form.PROCESS):
+        resets = find_nodes(list_bodies(protocol, fact.declared_name), ir.Reset)
+        variables = (column for column in fact.columns if isinstance(column, ir.Read))
+        modes = [has_value(column, value) for column in variables for value in list_mode_values(column)]
+        for timer, mode in product(dict.fromkeys(reset.since for reset in resets if reset.since), modes):
+            expression = make_universal_implication([fact], [mode], ir.IsArmed(fact.bound[0], timer))
+            yield Lemma(expression, f"{timer} is armed", f"the {timer} timer is running")
 
 
 def iter_constant_lemmas(protocol: Protocol) -> Iterator[Lemma]:
