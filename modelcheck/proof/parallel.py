@@ -1,11 +1,14 @@
-"""Map a function over items in forked processes or on a cluster."""
+"""Run work in forked processes or on a cluster."""
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import nullcontext
+from concurrent.futures import Future
+from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from functools import partial
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from oneleader.modelcheck.base.executor import call_worker, process_pool
 from oneleader.modelcheck.base.ray_executor import submit_to_cluster
@@ -50,3 +53,33 @@ def map_distributed(
         return map(run.wait, [submit_to_cluster(work, item) for item in remaining])
 
     return list(run.cache.map(key, items, map_remotely))
+
+
+Step = Callable[[RunContext], Any]
+
+
+def can_run_ahead(run: RunContext) -> bool:
+    """Return whether a second core may be used, and no other thread could hold one of Z3's locks during a fork."""
+    is_alone = all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate())
+    return run.jobs > 1 and is_alone and not run.cache.is_active and not run.is_on_cluster
+
+
+@contextmanager
+def run_ahead(steps: Sequence[Step], run: RunContext) -> Iterator[list[Step]]:
+    """Start the steps in one forked process, in order, and provide for each a function that waits for its result.
+
+    That function also repeats the step's progress lines. Leaving the block abandons the unfinished steps.
+    """
+
+    def work(index: int) -> tuple[object, list[str]]:
+        lines: list[str] = []
+        return steps[index](replace(run, report=lines.append)), lines
+
+    def wait(future: Future[tuple[object, list[str]]], waiting: RunContext) -> object:
+        result, lines = waiting.wait(future)
+        for line in lines:
+            waiting.report(line)
+        return result
+
+    with process_pool(1, lambda: nullcontext(work), run=run) as pool:
+        yield [partial(wait, pool.submit(call_worker, index)) for index in range(len(steps))]

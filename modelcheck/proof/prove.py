@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
@@ -28,13 +28,14 @@ from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.recovery.extend import add_recovery, supports_recovery
+from oneleader.modelcheck.proof.recovery.extend import supports_recovery, try_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
-from oneleader.modelcheck.proof.result import Proof, RecoveryGap
+from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import plan_searches
 from oneleader.modelcheck.proof.solvers import MissingSolverError, require_solvers, z3_version
 from oneleader.modelcheck.proof.statements import format_fault_kinds
+from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
 from oneleader.modelcheck.proof.stored_invariants import (
     SolverHints,
     load_previous_invariant,
@@ -65,6 +66,7 @@ class ProofTask:
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
         stored_proof: The proof from a stored invariant, while the spec's other checks still have to run.
         partial_proofs: The proofs from stored invariants that leave a size open.
+        stored: The attempt with the stored invariants, if the options allow one.
     """
 
     original: Protocol
@@ -76,6 +78,7 @@ class ProofTask:
     liveness_failure: ProofFailure | None = None
     stored_proof: Proof | None = None
     partial_proofs: list[Proof] = field(default_factory=list)
+    stored: StoredAttempt | None = None
 
 
 # Proving or refuting a spec ------------------------------------------------------------------------------------------
@@ -87,14 +90,15 @@ def _run_first_check(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 
 
 def _try_stored_invariants(task: ProofTask, run: RunContext) -> Conclusion | Reason:
-    require_solvers()
-    previous = load_previous_invariant(task.protocol) if _may_reuse(task, run) else ()
-    proof = own_clauses.prove_from_stored(task.protocol, task.options, run, previous, task.partial_proofs.append)
-    if proof is None:
-        return Reason.INCONCLUSIVE
-    task.stored_proof = _add_recovery(task, proof, run)
+    assert task.stored is not None
+    with closing(task.stored):
+        proof, task.partial_proofs = task.stored.prove_safety(run)
+        if proof is None:
+            return Reason.INCONCLUSIVE
+        _announce_safety(task, proof)
+        task.stored_proof = task.stored.prove_recovery(run) or proof
     # The answer must not depend on an earlier run, so its invariant replaces only the search.
-    if proof.inferred == previous or _needs_more_checks(task.stored_proof, task.verdicts):
+    if proof.inferred == task.stored.previous or _needs_more_checks(task.stored_proof, task.verdicts):
         return Reason.INCONCLUSIVE
     return task.stored_proof, None
 
@@ -118,6 +122,8 @@ def _prove_only_safety(task: ProofTask, run: RunContext) -> Conclusion:
     """Add a complete safety proof to the violation if one is found quickly. The answer does not depend on it."""
     protocol = task.protocol
     options = replace(task.options, search_seconds=min(task.options.search_seconds, SEARCH_SECONDS_AFTER_VIOLATION))
+    if task.stored is not None:
+        task.stored.close()
     proof = task.stored_proof
     with suppress(MissingSolverError, UnprovableError):
         if proof is None and task.use_stored:
@@ -174,7 +180,7 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
     Strategy(
         "looking for a stored invariant",
         _try_stored_invariants,
-        applies=lambda task: task.options.search and task.use_stored and not task.liveness_failure,
+        applies=lambda task: task.stored is not None and not task.liveness_failure,
     ),
     Strategy(
         "running the spec's other checks",
@@ -199,7 +205,13 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
 
 def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
     """Decide a spec's safety properties as far as the time limits allow. Raises like `prove`."""
-    conclusion = run_strategies(STRATEGIES, task, run)
+    with ExitStack() as cleanup:
+        if task.options.search and task.use_stored:
+            previous = load_previous_invariant(task.protocol) if _may_reuse(task, run) else ()
+            task.stored = cleanup.enter_context(closing(StoredAttempt(task.protocol, task.options, previous)))
+            if task.protocol.checks:
+                task.stored.start(run)
+        conclusion = run_strategies(STRATEGIES, task, run)
     if isinstance(conclusion, Reason):  # The last strategy has a result unless the whole run is out of time.
         raise OutOfTimeError
     return conclusion
@@ -220,19 +232,13 @@ def _refute(
 
 
 def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
-    """Announce a complete safety proof, and add the recovery goals that are proved within their time limit."""
-    options = task.options
-    if not count_proved_sizes(proof):
-        return proof
-    if not supports_recovery(proof, options):
-        return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
-    if proof.proved:
+    _announce_safety(task, proof)
+    return try_recovery(proof, task.options, run)
+
+
+def _announce_safety(task: ProofTask, proof: Proof) -> None:
+    if proof.proved and supports_recovery(proof, task.options):
         task.on_safety(proof)
-    try:
-        proof = add_recovery(proof, options, run.within(options.recovery_seconds))
-    except OutOfTimeError:
-        return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
-    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
 
 
 def _may_reuse(task: ProofTask, run: RunContext) -> bool:

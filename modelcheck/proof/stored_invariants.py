@@ -6,6 +6,7 @@ import json
 import zlib
 from collections.abc import Iterator, Mapping
 from dataclasses import field
+from functools import lru_cache
 from pathlib import Path
 
 from oneleader.modelcheck.base.earlier_runs import load_entry, store_entry
@@ -78,6 +79,7 @@ def _make_key(protocol: Protocol) -> str:
     return f"invariant of {protocol.name} in {Path(protocol.source.name).absolute()}"
 
 
+@lru_cache(maxsize=4)
 def _parse_clauses(protocol: Protocol, text: str) -> tuple[ClauseDeclaration, ...]:
     try:
         extended, _ = check(Source(protocol.source.name, f"{protocol.source.text}\n\n{text}"))

@@ -7,8 +7,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache, partial
 
-from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
-from oneleader.modelcheck.proof.attempts import ProofOptions
+from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
+from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.discharge import discharge
 from oneleader.modelcheck.proof.encode.claims import Claim
 from oneleader.modelcheck.proof.encode.obligations import build_invariant
@@ -30,7 +30,7 @@ from oneleader.modelcheck.proof.recovery.schedule import (
     find_unsupported,
     list_recovers,
 )
-from oneleader.modelcheck.proof.result import Proof
+from oneleader.modelcheck.proof.result import Proof, RecoveryGap
 from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting, make_untimed_setting
 from oneleader.spec.protocol import Protocol
 
@@ -63,6 +63,19 @@ def add_recovery(
         remaining = [size for size in sizes if all(found.size != size for found in results[CAN_ELECT])]
         results[CAN_ELECT_OR_HAS_LEADER] = _prove(proof, CAN_ELECT_OR_HAS_LEADER, remaining, wanted, run)
     return replace(proof, recovery=tuple(found for proofs in results.values() for found in proofs))
+
+
+def try_recovery(proof: Proof, options: ProofOptions, run: RunContext) -> Proof:
+    """Add the recovery goals that are proved within their time limit, and the reason why others are not."""
+    if not count_proved_sizes(proof):
+        return proof
+    if not supports_recovery(proof, options):
+        return replace(proof, recovery_gap=RecoveryGap.UNSUPPORTED)
+    try:
+        proof = add_recovery(proof, options, run.within(options.recovery_seconds))
+    except OutOfTimeError:
+        return replace(proof, recovery_gap=RecoveryGap.OUT_OF_TIME)
+    return replace(proof, recovery_gap=RecoveryGap.NO_SCHEDULE)  # The reason for any goal that is still open.
 
 
 def supports_recovery(proof: Proof, wanted: ProofOptions) -> bool:

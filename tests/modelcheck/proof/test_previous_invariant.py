@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import multiprocessing
+
 import pytest
 
 from oneleader import api
@@ -85,9 +87,21 @@ def test_second_proof_starts_from_the_hypotheses_of_the_first(monkeypatch):
         # Unsat cores are requested only for goals that have no known hypotheses.
         patch.setattr(size_solver, "_parse_core", lambda _: pytest.fail("a goal was solved with all hypotheses"))
         patch.setattr(own_clauses, "_are_own_clauses_inductive", lambda *_: True)
-        second = api.prove(api.parse(SPEC), sizes=["any"]).proof
+        second = api.prove(api.parse(SPEC), sizes=["any"], jobs=1).proof
     assert second.proved
     assert second.sizes[0].uses.items() >= first.sizes[0].uses.items()
+
+
+def test_proof_on_another_core_has_the_same_result_and_progress():
+    prove(SPEC)
+    outcomes = []
+    for jobs in (1, 2):
+        lines = []
+        result = api.prove(api.parse(SPEC), sizes=[2, "any"], jobs=jobs, progress=lines.append).to_json()
+        outcomes.append((result["answer"], result["invariant"], [line for line in lines if "obligations" in line]))
+    assert outcomes[0] == outcomes[1]
+    assert outcomes[0][0] == "proved"
+    assert not multiprocessing.active_children()
 
 
 def test_comparison_uses_the_previous_invariant():
