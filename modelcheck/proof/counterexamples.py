@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from oneleader.modelcheck.base.outcome import Limits, Status
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import ProofOptions
@@ -22,6 +24,7 @@ from oneleader.modelcheck.proof.scope import (
     find_singleton_kinds,
     resolve_assumptions,
 )
+from oneleader.modelcheck.proof.solvers import FULL_CORE_SHARE, MAX_SLOWDOWN
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
@@ -233,7 +236,6 @@ def explore_checks(
     With `max_states`, the searches are shallow and check only safety. Raises like `run.check`.
     """
     # Importing the search engines takes half a second, and not every proof needs them.
-    from oneleader.modelcheck.base.outcome import Limits
     from oneleader.modelcheck.search.checks import Options, run_check
     from oneleader.modelcheck.search.engines import EngineUnavailableError
     from oneleader.modelcheck.search.options import Choice
@@ -250,7 +252,13 @@ def explore_checks(
             safety = tuple(claim for claim in protocol.properties if claim.kind not in LIVENESS_KINDS)
             protocol = replace(protocol, properties=safety)
         try:
+            began, cpu_began = time.monotonic(), _measure_cpu_seconds()
             verdict = run_check(protocol, check, options)
+            share = (_measure_cpu_seconds() - cpu_began) / max(time.monotonic() - began, 1e-3)
+            # A liveness violation that a busy machine hides here is not found by any later strategy.
+            if share < FULL_CORE_SHARE and not max_states and _may_need_more_time(verdict):
+                longer = seconds / max(share, 1 / MAX_SLOWDOWN)
+                verdict = run_check(protocol, check, options.with_limits(seconds=longer))
         except (EngineUnavailableError, SpecError):
             return None
         on_verdict(verdict)
@@ -268,6 +276,23 @@ def explore_checks(
                 )
         run.check()
     return None
+
+
+def _measure_cpu_seconds() -> float:
+    """Return the CPU time of this process and of its finished children, such as compilers."""
+    return sum(os.times()[:4])
+
+
+def _may_need_more_time(verdict: Verdict) -> bool:
+    """Return whether a limit left a check with liveness properties undecided."""
+    explorations = verdict.explorations
+    is_cut_short = any(
+        (item.outcome is not None and item.outcome.status is Status.TIME)
+        or any(result.reached_limit for result in item.liveness)
+        for item in explorations
+    )
+    claims = (claim for item in explorations for claim in item.model.protocol.properties)
+    return verdict.answer is Answer.UNKNOWN and is_cut_short and any(claim.kind in LIVENESS_KINDS for claim in claims)
 
 
 def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> ProofFailure | None:
