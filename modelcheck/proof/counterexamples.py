@@ -299,7 +299,7 @@ def _run_bounded_search(proof: Proof, size: int | None, run: RunContext) -> Proo
     from oneleader.modelcheck.proof.bmc import search as bounded
 
     for part in proof.parts:
-        setting = replace(part, protocol=proof.original).setting(size)
+        setting = replace(part, protocol=proof.original, network=proof.network).setting(size)
         only = frozenset(claim.name for claim in list_state_goals(setting)) if part.without else None
         try:
             outcome = bounded.search(setting, bounded.Limits(BMC_DEPTH, run=run.within(BMC_SECONDS).quiet()), only)

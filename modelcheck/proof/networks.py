@@ -7,11 +7,12 @@ from dataclasses import replace
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.protocol import MessageQuantification, Network, Protocol
+from oneleader.spec.protocol import FaultKind, MessageQuantification, Network, Protocol
 from oneleader.spec.traversal import walk_nodes
 
 WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
 """The network whose behaviours include those of every other."""
+TIMING_FAULTS = frozenset((FaultKind.PAUSE, FaultKind.DRIFT))
 
 
 def with_weakest_network(settings: dict[int, Setting]) -> dict[int, Setting]:
@@ -39,8 +40,11 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     """
     mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(protocol.properties))
     groups = group_by_excluded_faults(protocol, assumptions.faults)
+    # Later groups of properties inherit the network of the first. That costs nothing if they are about time, because
+    # only the search on this network compares clocks.
+    has_other_groups = any(without - TIMING_FAULTS if protocol.timed else without for without in groups)
     has_delay = protocol.timing is not None and protocol.timing.delay is not None
-    return not mentions_messages and not has_delay and not any(groups) and not assumptions.without
+    return not mentions_messages and not has_delay and not has_other_groups and not assumptions.without
 
 
 def includes_own_network(protocol: Protocol, assumptions: Assumptions) -> bool:

@@ -354,7 +354,7 @@ def _prove_as_written(
 ) -> Proof:
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
     parts = [_prove_group(Attempts(protocol, options, assumptions), run, is_refuted)]
-    for group in list_restricted_groups(protocol, assumptions):
+    for group in list_restricted_groups(protocol, parts[0].assumptions):
         run.report(f"proving the properties that assume no {format_fault_kinds(group.without)}")
         parts.append(_prove_group(Attempts(parts[-1].protocol, options, group, parts[0].clauses), run, is_refuted))
     extended = parts[-1].protocol  # All parts share one spec text, which contains every invariant.

@@ -14,7 +14,7 @@ from functools import partial
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
-from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, make_setting
+from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, list_restricted_groups, make_setting
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, LARGER_SIZE
@@ -152,7 +152,8 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
         return [frames] if network.is_growing_set else [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
     if frames.is_for_any_network and not protocol.timed:
         return [*short, *longer]
-    if is_relational(declare_majorities(protocol)):
+    has_timed_groups = protocol.timed and may_weaken and bool(list_restricted_groups(protocol, assumptions))
+    if has_timed_groups or is_relational(declare_majorities(protocol)):
         return [replace(frames, time_share=PREFERRED_TIME_SHARE), *short, *longer]
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
 

@@ -7,6 +7,7 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
@@ -179,6 +180,36 @@ def test_solver_is_told_why_a_timer_may_count_from_another():
     (step,) = (step for (step, goal), parts in needs.items() if goal == "failure" and parts)
     assert all(set(needs[step, "failure"]) <= set(parts) for (name, _), parts in needs.items() if name == step)
     assert (step, "clock_of_node_deadline") in needs
+
+
+@pytest.mark.slow
+def test_properties_without_pauses_are_proved_on_the_network_of_the_others():
+    edits = ("faults: restart", "network: loss\nfaults: restart, pause"), ("one_owner:", "one_owner without pause:")
+    proof = prove(load("paxos_lease", *edits), PATIENT)
+    assert proof.proved
+    assert [part.network for part in proof.parts] == [WEAKEST_NETWORK] * 2
+
+
+@pytest.mark.slow
+def test_violation_without_pauses_on_a_weaker_network_does_not_refute_the_spec():
+    protocol = api.parse(
+        """protocol once
+process node:
+    seen: int 0..2 = 0
+message note()
+timed: tick 1 s
+network: reliable
+faults: pause
+on start: send note() to self
+on note() from peer: seen := min(seen + 1, 2)
+safety seen_once without pause: seen < 2
+"""
+    )
+    proof = make_unattempted_proof(protocol, PATIENT)
+    parts = [replace(part, network=WEAKEST_NETWORK) for part in proof.parts]
+    weakened = replace(parts[0], restricted=tuple(parts[1:]))
+    assert counterexamples._run_bounded_search(weakened, 1, RunContext()).is_real
+    assert counterexamples._run_bounded_search(replace(weakened, network=protocol.network), 1, RunContext()) is None
 
 
 def fill_templates(protocol):

@@ -176,6 +176,18 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
             )
 
 
+def iter_unique_leader_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield `one_leader_per_token` as a lemma, on which any clause may depend.
+
+    Clauses about a lease would otherwise repeat the argument about votes, and solvers fail to combine two quorums.
+    """
+    for first, second in zip(list_fact_types(protocol), list_fact_types(protocol, 1), strict=True):
+        if first.form is Form.LED:
+            same_process, same_token = map(equality, first.bound, second.bound)
+            expression = make_universal_implication([first, second], [same_token], same_process)
+            yield Lemma(expression, "leader is unique", "no two processes have led with the same token")
+
+
 def iter_deadline_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     """Yield lemmas stating that a timer fires in time, if its clock has room to count further."""
     for fact in (fact for fact in list_fact_types(protocol) if fact.form is Form.PROCESS):

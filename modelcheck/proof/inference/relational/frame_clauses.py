@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.inference.relational.election_lemmas import (
     iter_constant_lemmas,
     iter_deadline_lemmas,
     iter_quorum_lemmas,
+    iter_unique_leader_lemmas,
 )
 from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
@@ -286,6 +287,8 @@ def _generate_lemmas(
             *iter_quorum_lemmas(protocol, inclusions),
             *iter_constant_lemmas(protocol),
         ]
+        if effort is ROUND_EFFORT:
+            unchecked = [*iter_unique_leader_lemmas(protocol), *unchecked]
         mined = [inclusion.lemma for inclusion in inclusions]
     return [*(item for item in unchecked if all(evaluate(item.expression, sample.scope) for sample in checked)), *mined]
 
