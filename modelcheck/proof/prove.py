@@ -60,7 +60,7 @@ class ProofTask:
     Attributes:
         original: The spec as the user wrote it.
         protocol: The spec with the user's additional clauses.
-        use_stored: Whether to try stored invariants, and to store the one that is found.
+        use_stored: Whether to try stored invariants. One that is found is stored in any case.
         on_safety: Receives the proof as soon as the safety properties are proved, before that of recovery starts.
         verdicts: The verdicts of the spec's checks.
         liveness_failure: A violation of a liveness property, after which only safety is still proved.
@@ -152,7 +152,7 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = _add_recovery(task, proof, run)
-        if _may_reuse(task, run) and proof.inferred and proof.counters is None:
+        if _may_reuse(run) and proof.inferred and proof.counters is None:
             save_invariant(protocol, format_clauses(proof.inferred))
             uses = next((size.uses for size in proof.sizes if size.size is None), {})
             save_hints(protocol, SolverHints(proof.clauses, uses))
@@ -207,7 +207,7 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
     """Decide a spec's safety properties as far as the time limits allow. Raises like `prove`."""
     with ExitStack() as cleanup:
         if task.options.search and task.use_stored:
-            previous = load_previous_invariant(task.protocol) if _may_reuse(task, run) else ()
+            previous = load_previous_invariant(task.protocol) if _may_reuse(run) else ()
             task.stored = cleanup.enter_context(closing(StoredAttempt(task.protocol, task.options, previous)))
             if task.protocol.checks:
                 task.stored.start(run)
@@ -241,9 +241,9 @@ def _announce_safety(task: ProofTask, proof: Proof) -> None:
         task.on_safety(proof)
 
 
-def _may_reuse(task: ProofTask, run: RunContext) -> bool:
+def _may_reuse(run: RunContext) -> bool:
     # A resumed proof must repeat the steps of the interrupted one.
-    return task.use_stored and is_reuse_enabled() and not run.cache.is_active
+    return is_reuse_enabled() and not run.cache.is_active
 
 
 def _needs_more_checks(proof: Proof, verdicts: Sequence[Verdict]) -> bool:

@@ -55,6 +55,11 @@ def test_previous_invariant_replaces_the_search_unless_it_is_declined():
     assert prove(SPEC, use_stored=False) == ("proved", False, True)
 
 
+def test_invariant_of_a_fresh_search_is_saved():
+    prove(SPEC, use_stored=False)
+    assert prove(SPEC) == ("proved", True, False)
+
+
 @pytest.mark.parametrize("clause", ["second implies first", "false"])
 def test_previous_invariant_does_not_prove_a_broken_spec(clause):
     # The spec's own check has too few nodes to find the violation.
