@@ -132,7 +132,7 @@ class Z3Pool:
 def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
     """Open a pool of up to `run.jobs` threads. An exception, such as Ctrl-C, interrupts the queries of this pool."""
     z3_version()
-    from z3 import z3core
+    from z3 import Z3Exception, z3core
 
     _retain_freed_memory()
     running: list[Any] = []
@@ -150,7 +150,8 @@ def open_z3_pool(run: RunContext = DEFAULT_RUN) -> Iterator[Z3Pool]:
         executor.shutdown(wait=False, cancel_futures=True)
         while any(thread.is_alive() for thread in threads):  # Each query of a script must be interrupted.
             for context in tuple(running):
-                z3core.Z3_interrupt(context.ref())
+                with suppress(Z3Exception):  # The call also raises the error of the context's latest script.
+                    z3core.Z3_interrupt(context.ref())
             time.sleep(0.01)
         raise
     finally:

@@ -4,7 +4,7 @@ import os
 import signal
 from contextlib import suppress
 from pathlib import Path
-from threading import Timer
+from threading import Event, Timer
 
 import pytest
 import z3
@@ -12,6 +12,7 @@ import z3
 from oneleader.cli import prove
 from oneleader.cli.options.proving import ProveOptions
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError
+from oneleader.modelcheck.proof import solvers
 from oneleader.modelcheck.proof.solvers import check_interruptibly, open_z3_pool, z3_answers
 from oneleader.modelcheck.search import exploration
 
@@ -28,6 +29,33 @@ def test_ctrl_c_interrupts_z3_query() -> None:
             Timer(0.5, os.kill, (os.getpid(), signal.SIGINT)).start()
             pool.call(z3_answers, ENDLESS, 60)
 
+    with pytest.raises(KeyboardInterrupt):
+        ask()
+
+
+def test_ctrl_c_is_not_replaced_by_the_error_of_a_query(monkeypatch: pytest.MonkeyPatch) -> None:
+    has_failed, is_interrupted = Event(), Event()
+    interrupt = z3.z3core.Z3_interrupt
+
+    def fail() -> None:
+        context = z3.Context()
+        solvers._thread.running.append(context)
+        with suppress(z3.Z3Exception):
+            z3.Z3_eval_smtlib2_string(context.ref(), "(get-unsat-core)")
+        has_failed.set()
+        is_interrupted.wait()
+
+    def release_and_interrupt(context: object) -> None:
+        is_interrupted.set()
+        interrupt(context)
+
+    def ask() -> None:
+        with open_z3_pool() as pool:
+            pool.executor.submit(fail)
+            has_failed.wait()
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr(z3.z3core, "Z3_interrupt", release_and_interrupt)
     with pytest.raises(KeyboardInterrupt):
         ask()
 
