@@ -32,7 +32,10 @@ WANTED = ProofOptions(sizes=(None,), search_seconds=300.0)
 
 @immutable
 class ProofAttempt:
-    """The result of a proof attempt. If it succeeded, `reason` is empty and `protocol` includes the invariant."""
+    """The result of a proof attempt. If it succeeded, `reason` is empty.
+
+    `protocol` then includes the invariant, unless that is about a form of the spec without vote counters.
+    """
 
     protocol: Protocol
     reason: str = ""
@@ -67,12 +70,13 @@ def prove_upgrade(cluster: MixedCluster, run: RunContext = DEFAULT_RUN) -> Proof
     proof = prove(whole, WANTED, run)
     if not proof.proved:
         return ProofAttempt(cluster.protocol, f"no invariant was found that implies {', '.join(proof.unproved)}")
-    return ProofAttempt(proof.protocol)
+    return ProofAttempt(proof.protocol if proof.counters is None else whole)
 
 
 def _iter_invariants(proof: Proof) -> Iterator[syntax.PropertyItem]:
     """Yield the inferred invariant clauses and those that the spec declares."""
-    for text in (format_clauses(proof.inferred), proof.original.source.text):
+    inferred = proof.inferred if proof.counters is None else ()  # The mixed cluster still has its vote counters.
+    for text in filter(None, (format_clauses(inferred), proof.original.source.text)):
         for item in parse(Source("invariant", text)).items:
             if isinstance(item, syntax.PropertyItem) and item.keyword in ("invariant", "safety") and not item.without:
                 yield replace(item, keyword="invariant", description="")

@@ -10,6 +10,7 @@ from oneleader.modelcheck.upgrades.proof import prove_upgrade
 from oneleader.modelcheck.upgrades.transitions import UpgradeMode
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import parse_initializers
+from tests.modelcheck.proof.counters.specs import ONE_REQUEST
 from tests.modelcheck.upgrades.specs import CHOICES, VOTES, protocol
 
 
@@ -27,3 +28,11 @@ def test_shared_invariants_prove_mixed_cluster() -> None:
     found = prove_upgrade(build_mixed_cluster(old, new, world, UpgradeMode.FREELY))
     assert found.reason == ""
     assert prove(found.protocol, ProofOptions(sizes=(None,), search=False)).proved
+
+
+@pytest.mark.slow
+def test_mixed_cluster_with_vote_counters_is_proved() -> None:
+    old, new = protocol(ONE_REQUEST), protocol(ONE_REQUEST.replace("protocol counted", "protocol renamed"))
+    found = prove_upgrade(build_mixed_cluster(old, new, World(), UpgradeMode.FREELY))
+    assert found.reason == ""
+    assert found.protocol.kind("node").variable("votes") == new.kind("node").variable("votes")
