@@ -126,7 +126,10 @@ def _write_outputs(result: ProofResult, request: ProveOptions, context: RunConte
             print(f"  a property is violated, so no certificate was written to {request.out}", file=sys.stderr)
         return
     if request.invariant is not None:
-        if result.invariant:
+        if result.proof.counters is not None:
+            reason = "the invariant does not fit the spec, because the proof replaces its vote counters"
+            print(f"  {reason}, so {request.invariant} was not written; use --out", file=sys.stderr)
+        elif result.invariant:
             write(request.invariant, result.invariant)
         else:
             print(f"  no invariant was found, so {request.invariant} was not written", file=sys.stderr)

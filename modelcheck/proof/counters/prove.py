@@ -61,7 +61,8 @@ def prove_with_counters(
             report_limit(f"the prover could not show that no sender is counted twice in {names}")
             continue
         proof = prove(rewritten, options, run)
-        if lemma is not None and not all(_covers(lemma, size.size) for size in proof.sizes if size.proved):
+        proved = {size.size for part in proof.parts for size in part.sizes if size.proved}
+        if lemma is not None and not all(_covers(lemma, size) for size in proved):
             continue
         if count_proved_sizes(proof) > (0 if best is None else count_proved_sizes(best)):
             restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
@@ -104,9 +105,10 @@ def _prove_lemma(original: Protocol, rewriting: Rewriting, options: ProofOptions
     requested = resolve_assumptions(original, options.network, options.faults)
     assumptions = replace(requested, network=with_reordering(requested.network))
     source = partial(CountingClauses, original, rewriting.sets)
-    settings = {FIRST_SIZE: make_setting(protocol, FIRST_SIZE, assumptions)}
     limited = run.until(options.search_deadline).quiet()
     with suppress(UnprovableError, SpecError, OutOfTimeError):
+        # A spec with a message `delay` is invalid on a network that both duplicates and reorders.
+        settings = {FIRST_SIZE: make_setting(protocol, FIRST_SIZE, assumptions)}
         search = InvariantSearch(" for the counters", source, settings, find_singleton_kinds(protocol), limited)
         if (invariant := search.find_invariant()) is None:
             return None

@@ -8,6 +8,7 @@ import pytest
 from oneleader import api
 from oneleader.modelcheck.proof.certificate.write import digest, render_report
 from tests.modelcheck.proof.counters import specs
+from tests.support.commands import run_cli
 
 pytestmark = pytest.mark.slow
 
@@ -44,6 +45,21 @@ def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
 def test_a_vote_that_counts_twice_is_a_violation(name):
     assert prove(getattr(specs, name)).answer == "violated"
+
+
+def test_a_delay_is_accepted_on_a_network_that_duplicates_in_order():
+    network = "loss, duplication, reordering", "loss, duplication\ntimed: tick 1 s, delay 1 s"
+    result = prove(specs.edit(specs.REMEMBERED, network).partition("check small")[0], sizes=[2], search_seconds=1)
+    assert result.answer in ("proved", "unknown")
+
+
+def test_an_invariant_about_sets_is_not_offered_for_the_spec_with_its_counter(tmp_path):
+    spec, saved = tmp_path / "counted.elect", tmp_path / "counted.invariant"
+    spec.write_text(specs.ONE_REQUEST)
+    done = run_cli("prove", str(spec), "--sizes", "any", "--recovery-time", "0.01", "--invariant", str(saved))
+    assert done.returncode == 0, done.stderr
+    assert not saved.exists()
+    assert str(saved) in done.stderr
 
 
 @pytest.fixture(scope="module")
