@@ -23,7 +23,7 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.traversal import find_nodes, find_reads, list_statements, transform_tree, walk_with_callees
-from oneleader.spec.types import Type, in_range
+from oneleader.spec.types import MapType, Type, in_range
 
 UNTIMED, SLICED = "time abstraction", "slicing"
 
@@ -108,7 +108,10 @@ def _is_inert(kind: ir.ProcessKind, body: Sequence[ir.Statement], read: Collecti
     def is_inert(statement: ir.Statement) -> bool:
         if isinstance(statement, ir.Assign):
             is_read = (kind.name, statement.variable) in read
-            return not is_read and _is_in_range(statement.value, kind.variable(statement.variable).type)
+            expected = kind.variable(statement.variable).type
+            if isinstance(expected, MapType) and not isinstance(statement.value.type, MapType):
+                expected = expected.value
+            return not is_read and _is_in_range(statement.value, expected)
         return isinstance(statement, ir.If | ir.Pass)
 
     return all(map(is_inert, list_statements(tuple(body))))

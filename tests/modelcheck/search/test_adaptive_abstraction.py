@@ -90,3 +90,12 @@ def test_results_match_the_reference(claim, answer, abstractions):
 )
 def test_message_that_can_matter_is_not_omitted(old, new):
     assert SLICED not in find_abstraction(build(SPEC.replace(old, new))).names
+
+
+@pytest.mark.parametrize(
+    ("statement", "is_omitted"),
+    [("seen[peer] := 1", True), ("seen := 0", True), ("seen[peer] := small", True), ("seen[peer] := c", False)],
+)
+def test_assignment_to_a_map_is_judged_by_the_type_of_its_entries(statement, is_omitted):
+    text = SPEC.replace("    timer early", "    seen: map from node to int 0..1 = 0\n    timer early")
+    assert (SLICED in find_abstraction(build(text.replace("noted := c", statement))).names) == is_omitted
