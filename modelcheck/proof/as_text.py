@@ -30,6 +30,7 @@ from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
 from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.types import NAT
 
 MAX_PROBLEMS = 20
 """The number of problems of a certificate that are listed."""
@@ -276,6 +277,11 @@ def _describe_missing_clause(proof: Proof, failure: ProofFailure | None) -> Iter
             yield "Add a `check` to the spec, because the prover suggests only clauses that it has model-checked."
 
 
+def _list_ranged_counters(proof: Proof) -> list[VoteCounter]:
+    sets = () if proof.counters is None else proof.counters.rewriting.sets
+    return [item for item in sets if proof.original.kind(item.kind).variable(item.variable).type != NAT]
+
+
 def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     for part in proof.parts:
         if not part.is_part_proved and not part.is_searchable:
@@ -296,7 +302,9 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             yield "Allow more time for each solver query with --time."
         if part.unproved:
             yield from _describe_missing_clause(proof, failure)
-        if not part.is_part_proved and (line := _find_counted_majority(part.original)):
+        if any(size.is_unsupported for size in part.sizes) and (ranged := _list_ranged_counters(proof)):
+            yield f"Declare {_name_counters(ranged)} as `nat`, because a large cluster would exceed any range."
+        elif not part.is_part_proved and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):
             yield "Leave out the unsupported sizes with --sizes, or use `oneleader check`."

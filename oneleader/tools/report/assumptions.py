@@ -137,6 +137,7 @@ def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
     results = {
         "proved": any(result.sizes for result in evidence.believed),
         "guaranteed": bool(evidence.guarantees),
+        "counters": evidence.has_rewritten_counters,
         "checked": any(True for _ in evidence.explorations),
         "violated": any(result.trace is not None for result in evidence.refuted),
     }

@@ -95,6 +95,7 @@ def collect_inputs(
         failed=list_simulation_failures(sections),
         recovery=() if certified is None else certified.claimed.manifest.recovery,
         guarantees=() if certified is None else tuple(entry.name for entry in certified.claimed.manifest.guarantees),
+        has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
     )
     measured += () if certified is None else certified.measured
     return ReportInputs(evidence, certified, sections, needed, (*measured, *list_durations(sections)))

@@ -89,6 +89,7 @@ class Evidence:
         further: Violations that were found outside the checks.
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
         guarantees: The guarantees of the runtime that the certificate proves.
+        has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
     """
 
     protocol: Protocol
@@ -99,6 +100,7 @@ class Evidence:
     failed: tuple[str, ...] = ()
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[Guarantee, ...] = ()
+    has_rewritten_counters: bool = False
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed

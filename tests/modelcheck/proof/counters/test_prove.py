@@ -40,6 +40,7 @@ def test_a_counter_that_safety_does_not_need_is_ignored():
 def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
     result = prove(specs.SMALL_RANGE, sizes=[3, "any"], recovery_seconds=0.01)
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
+    assert "`nat`" in result.to_text()
 
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
@@ -60,6 +61,14 @@ def test_an_invariant_about_sets_is_not_offered_for_the_spec_with_its_counter(tm
     assert done.returncode == 0, done.stderr
     assert not saved.exists()
     assert str(saved) in done.stderr
+
+
+def test_a_report_says_that_its_invariant_is_about_the_rewritten_spec(tmp_path):
+    spec, report = tmp_path / "counted.elect", tmp_path / "counted.html"
+    spec.write_text(specs.ONE_REQUEST)
+    assert run_cli("report", str(spec), "--out", str(report)).returncode == 0
+    assert "Vote counters" in report.read_text()
+    assert run_cli("report", str(spec), "--check", str(report)).returncode == 0
 
 
 @pytest.fixture(scope="module")
