@@ -22,8 +22,9 @@ from oneleader.modelcheck.search.verdict import STANDARD, Answer, Exploration, P
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import STANDARD_TEXTS, quorum_definitions
 from oneleader.spec.environment import LOSSES, is_covered
-from oneleader.spec.protocol import Clocks, Fault, FaultKind, Network
+from oneleader.spec.protocol import Clocks, Compare, Everyone, Fault, FaultKind, Network, Size
 from oneleader.spec.time_assumptions import describe_timing
+from oneleader.spec.traversal import find_nodes, walk_with_callees
 
 
 def report(verdict: Verdict) -> str:
@@ -260,7 +261,10 @@ def warn_of_small_sizes(verdict: Verdict) -> Iterator[str]:
         return
     models = [exploration.model for exploration in verdict.explorations]
     rows = [sizes for check in verdict.protocol.checks for row in check.rows for sizes in row.sizes]
-    for kind in dict.fromkeys(kind for model in models for kind, _ in quorum_definitions(model)):
+    nodes = walk_with_callees(verdict.protocol, verdict.protocol.handlers)
+    compared = (size for node in nodes if isinstance(node, Compare) for size in find_nodes(node, Size))
+    counted = [size.set.type.of.kind for size in compared if isinstance(size.set, Everyone)]
+    for kind in dict.fromkeys((*(kind for model in models for kind, _ in quorum_definitions(model)), *counted)):
         index = models[0].kind_index[kind]
         largest = max(sizes[index] for sizes in (*rows, *(model.sizes for model in models)))
         if largest <= 3:

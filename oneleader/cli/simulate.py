@@ -209,7 +209,7 @@ def _format_summary(protocol: Protocol, result: CampaignResult) -> str:
         f"  {faults}; {total.messages:,} messages; {total.elections:,} leaders elected",
     ]
     if world.given:
-        lines.append(f"  constants {describe_given_values(convert_for_nodes(world.given))}; set others with --given")
+        lines.append(f"  constants {describe_given_values(convert_for_nodes(world.given))} (see --given)")
     if "members" in world.faults or total.changed:
         founders = world.founders or world.sizes[0]
         lines.append(f"  {founders} initial members; {total.changed:,} membership changes")

@@ -89,3 +89,8 @@ def test_a_counter_is_ignored_only_if_an_input_can_decide_each_of_its_tests(chan
 
 def test_a_term_is_not_a_counter():
     assert [counter.name for counter in find_counters(api.parse(specs.PRE_VOTE))] == ["node.willing", "node.votes"]
+
+
+def test_check_of_three_nodes_advises_a_fourth_although_the_spec_never_calls_quorum():
+    text = edit(specs.DUPLICATED, ("faults: restart\n", ""))
+    assert "at least 4 nodes" in api.check(api.parse(text)).to_text()
