@@ -25,6 +25,7 @@ DEFAULTS = {
     "spec.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
     "spec.process_inference": "walks a tree, and looks for the nodes that bind or use a name",
     "modelcheck.proof.layers.roles._match_role_test": "recognizes a few shapes of comparison",
+    "modelcheck.proof.inference.relational.lease_backers.merge_backer_clauses": "rewrites one shape of clause",
     "spec.flatten": "whatever else is written has one value, and stays as it is",
     "spec.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",
     "spec.order.decode_pair": "recognizes one shape of token",

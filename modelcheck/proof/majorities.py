@@ -17,8 +17,8 @@ from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_nodes, inline_definitions, transform_tree, walk_nodes
 from oneleader.spec.types import BOOL, SetType, is_number
 
-PARAMETER_IDENTITY = -4000
-"""The identity of the parameter of an added `quorum`. The type checker assigns only non-negative ones."""
+PARAMETER_IDENTITY, MEMBER_IDENTITY = -4000, -4001
+"""The identities of the variables that are added here. The type checker assigns only non-negative ones."""
 
 LinearForm = Counter[ir.Expression | None]
 """The coefficient of the size of each set. The key None holds the constant."""
@@ -63,22 +63,46 @@ def _is_set_predicate(definition: ir.Definition) -> bool:
     return definition.kind is None and definition.body.type == BOOL and takes_set
 
 
-def _list_majority_tests(protocol: Protocol) -> list[ir.Apply | ir.Not]:
+def _list_majority_tests(protocol: Protocol) -> list[ir.Expression]:
     definitions = tuple(item for item in protocol.definitions if not _is_set_predicate(item))
     code = protocol.handlers, protocol.procedures, protocol.properties, protocol.leader, definitions
     return [test for node in walk_nodes(code) if (test := _match_majority(protocol, node)) is not None]
 
 
-def _get_call(test: ir.Apply | ir.Not) -> ir.Apply:
+def _get_call(test: ir.Expression) -> ir.Apply:
     return next(find_nodes(test, ir.Apply))
 
 
-def _match_majority(protocol: Protocol, test: object) -> ir.Apply | ir.Not | None:
-    """Return an equivalent call of the built-in `quorum` or its negation, or None if there is none."""
+def _match_majority(protocol: Protocol, test: object) -> ir.Expression | None:
+    """Return an equivalent condition on the built-in `quorum`, or None if there is none."""
     if isinstance(test, ir.Apply) and any(is_number(argument.type) for argument in test.arguments):
         test = inline_definitions(test, protocol)  # The call may be `is_majority(size(votes))`.
-    if not isinstance(test, ir.Compare):
+    if isinstance(test, ir.OneOf | ir.Logical):
+        return _match_smallest_majority(protocol, test)
+    return _match_threshold(protocol, test) if isinstance(test, ir.Compare) else None
+
+
+def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) -> ir.Expression | None:
+    """Match `size(s) == size(node) / 2 + 1`, which is written `2 * size(s) in {size(node) + 1, size(node) + 2}`."""
+    if isinstance(test, ir.OneOf):
+        equations = [(test.value, alternative) for alternative in test.alternatives]
+    else:
+        sides = (side for side in (test.left, test.right) if isinstance(side, ir.Compare))
+        equations = [(side.left, side.right) for side in sides if side.comparison is ir.Comparison.EQUAL]
+        equations *= test.connective is ir.Connective.OR
+    if len(equations) != 2 or not all(is_number(side.type) for equation in equations for side in equation):
         return None
+    for (value, low), (same, high) in (equations, equations[::-1]):
+        gap = _linearize(protocol, ir.Arithmetic(ir.Operator.MINUS, high, low, high.type))
+        if value == same and gap is not None and {key: factor for key, factor in gap.items() if factor} == {None: 1}:
+            at_least = _match_threshold(protocol, ir.Compare(ir.Comparison.GREATER_EQUAL, value, low, test.span))
+            at_most = _match_threshold(protocol, ir.Compare(ir.Comparison.LESS_EQUAL, value, high, test.span))
+            if at_least is not None and at_most is not None:
+                return ir.Logical(ir.Connective.AND, at_least, at_most, test.span)
+    return None
+
+
+def _match_threshold(protocol: Protocol, test: ir.Compare) -> ir.Expression | None:
     is_less = test.comparison in (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
     if not is_less and test.comparison not in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
         return None
@@ -104,10 +128,14 @@ def _match_majority(protocol: Protocol, test: object) -> ir.Apply | ir.Not | Non
     margin = -(constant // factor)
     if margin == 0:  # A set has at least half of the processes unless the others are a majority.
         members, is_negated = ir.SetOperation(ir.SetOperator.DIFFERENCE, everyone, members, set_type), not is_negated
-    elif margin != 1:
+    elif margin not in (1, 3):
         return None
     name = QUORUM if len(protocol.kinds) == 1 else f"{QUORUM}:{set_type.of.kind}"
-    call = ir.Apply(name, None, (members,), BOOL, test.span)
+    call: ir.Expression = ir.Apply(name, None, (members,), BOOL, test.span)
+    if margin == 3:  # The set is still a majority without one of its members.
+        member = ir.Local(MEMBER_IDENTITY, "m", set_type.of)
+        rest = ir.SetOperation(ir.SetOperator.DIFFERENCE, members, ir.SetOf((member,), set_type), set_type)
+        call = ir.Quantification(ir.Quantifier.EXISTS, member, members, ir.Apply(name, None, (rest,), BOOL, test.span))
     return ir.Not(call) if is_negated else call
 
 

@@ -9,7 +9,6 @@ from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
-    find_nodes,
     inline_definitions,
     iter_subexpressions,
     list_operands,
@@ -39,7 +38,7 @@ class VoteCounter:
 def find_counters(protocol: Protocol) -> tuple[VoteCounter, ...]:
     """Return the variables that a handler or the leader condition compares with a number of processes."""
     expressions = [*_list_expressions(protocol), *([protocol.leader.condition] if protocol.leader else [])]
-    tests = (test for item in expressions for test in find_nodes(inline_definitions(item, protocol), ir.Compare))
+    tests = (test for item in expressions for test in walk_expression(inline_definitions(item, protocol)))
     return tuple(dict.fromkeys(filter(None, (_match_test(protocol, test) for test in tests))))
 
 
@@ -52,9 +51,11 @@ def _list_body_expressions(body: tuple[ir.Statement, ...]) -> list[ir.Expression
     return [operand for statement in list_statements(body) for operand in list_operands(statement)]
 
 
-def _match_test(protocol: Protocol, test: ir.Compare) -> VoteCounter | None:
+def _match_test(protocol: Protocol, test: ir.Expression) -> VoteCounter | None:
     """Return the counter in a comparison that has no other operands than constants and one number of processes."""
-    operands = {item for side in (test.left, test.right) for item in _iter_variable_operands(side)}
+    if not isinstance(test, ir.Compare | ir.OneOf):
+        return None
+    operands = {item for side in iter_subexpressions(test) for item in _iter_variable_operands(side)}
     reads = [item for item in operands if isinstance(item, ir.Read)]
     everyone = [item.set for item in operands if isinstance(item, ir.Size) and isinstance(item.set, ir.Everyone)]
     if (len(operands), len(reads), len(everyone)) != (2, 1, 1):
@@ -119,7 +120,7 @@ def list_tests(protocol: Protocol, counter: VoteCounter) -> list[ir.Expression]:
 
 def _list_tests_in(protocol: Protocol, counter: VoteCounter, expression: ir.Expression) -> list[ir.Expression]:
     inlined = walk_expression(inline_definitions(expression, protocol))
-    if not any(isinstance(part, ir.Compare) and _match_test(protocol, part) == counter for part in inlined):
+    if not any(_match_test(protocol, part) == counter for part in inlined):
         return []
     # The body of a quantifier is evaluated several times, so the quantifier counts as one test.
     repeats = isinstance(expression, ir.Quantification | ir.Comprehension)

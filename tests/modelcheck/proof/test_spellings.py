@@ -72,6 +72,9 @@ def assert_equivalent(protocol, rewritten):
         "2 * size(s) <= size(node)",
         "2 * size(s) >= size(node)",
         "4 * size(s) > 2 * size(node) + 1",
+        "2 * (size(s) - 1) > size(node)",
+        "2 * size(s) in {size(node) + 1, size(node) + 2}",
+        "2 * size(s) == size(node) + 2 or 2 * size(s) == size(node) + 1",
     ],
 )
 def test_majority_test_becomes_a_quorum(condition):
@@ -85,6 +88,12 @@ def test_majority_test_becomes_a_quorum(condition):
 def test_rewrite_preserves_the_value_of_a_linear_test(factor, comparison, left, right, is_swapped):
     sides = f"{2 * factor} * size(s) + {left}", f"size(node) * {factor} + {right}"
     protocol = parse_test(f" {comparison} ".join(reversed(sides) if is_swapped else sides))
+    assert_equivalent(protocol, declare_majorities(protocol))
+
+
+@given(st.integers(1, 4), st.integers(0, 5), st.integers(0, 5))
+def test_rewrite_preserves_the_value_of_a_test_for_two_numbers(factor, first, second):
+    protocol = parse_test(f"{factor} * size(s) + 1 in {{size(node) + {first}, size(node) + {second}}}")
     assert_equivalent(protocol, declare_majorities(protocol))
 
 

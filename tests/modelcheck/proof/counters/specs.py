@@ -62,6 +62,7 @@ WITHOUT_OWN_VOTE = edit(
     ("if 2 * votes > size(node)", "if is_majority(votes + 1)"),
     ("procedure", "define is_majority(n: nat): n + n > size(node)\nprocedure"),
 )
+EXACT_MAJORITY = edit(ONE_REQUEST, ("2 * votes > size(node)", "2 * votes in {size(node) + 1, size(node) + 2}"))
 SMALL_RANGE = edit(ONE_REQUEST, ("votes: nat", "votes: int 0..5"), (", votes <= 3", ""))
 PRE_VOTE = edit(
     ONE_REQUEST,

@@ -22,7 +22,7 @@ def list_rewritten(result):
     return [[counter.variable for counter in counters] for counters in (rewriting.sets, rewriting.ignored)]
 
 
-@pytest.mark.parametrize("name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED"])
+@pytest.mark.parametrize("name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY"])
 def test_a_counter_is_proved_for_any_number_of_nodes(name):
     result = prove(getattr(specs, name))
     assert result.answer == "proved"
