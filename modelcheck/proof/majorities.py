@@ -75,11 +75,19 @@ def _get_call(test: ir.Expression) -> ir.Apply:
 
 def _match_majority(protocol: Protocol, test: object) -> ir.Expression | None:
     """Return an equivalent condition on the built-in `quorum`, or None if there is none."""
-    if isinstance(test, ir.Apply) and any(is_number(argument.type) for argument in test.arguments):
-        test = inline_definitions(test, protocol)  # The call may be `is_majority(size(votes))`.
+    if isinstance(test, ir.Apply) and _may_test_a_count(protocol.definition(test.definition)):
+        test = inline_definitions(test, protocol)
     if isinstance(test, ir.OneOf | ir.Logical):
         return _match_smallest_majority(protocol, test)
     return _match_threshold(protocol, test) if isinstance(test, ir.Compare) else None
+
+
+def _may_test_a_count(definition: ir.Definition) -> bool:
+    """Return whether a definition is one such as `is_majority(n: nat)`, and not a quorum system of its own."""
+    if not _is_set_predicate(definition):
+        return any(is_number(parameter.type) for parameter in definition.parameters)
+    # A test for exactly a majority is no quorum system, because a larger set fails it.
+    return definition.name.partition(":")[0] != QUORUM and isinstance(definition.body, ir.OneOf | ir.Logical)
 
 
 def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) -> ir.Expression | None:

@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.majorities import declare_majorities, rewrite_ma
 from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
 from oneleader.spec.show import show
-from oneleader.spec.traversal import contains_node
+from oneleader.spec.traversal import contains_node, find_nodes
 from tests.support.profiles import examples
 
 ELECTION = """protocol election
@@ -109,6 +109,14 @@ def test_majority_is_not_confused_with_the_specs_own_quorum():
     assert declare_majorities(protocol) is protocol
 
 
+def test_call_of_a_test_for_exactly_a_majority_is_rewritten():
+    text = ELECTION
+    for old, new in REWRITES["exactly a majority"]:
+        text = text.replace(old, new)
+    calls = find_nodes(declare_majorities(api.parse(text)).handlers, ir.Apply)
+    assert {call.definition for call in calls} == {"quorum"}
+
+
 def test_proof_without_a_quorum_keeps_its_encoding():
     protocol = api.parse(ELECTION.replace("quorum(votes)", "2 * size(votes) > size(node)"))
     assert rewrite_majorities(protocol) is protocol
@@ -167,6 +175,10 @@ REWRITES = {
     "majority in a definition": [
         ("if quorum(votes)", "if is_majority(size(votes))"),
         ("leader if", "define is_majority(n: nat): size(node) < 2 * n\nleader if"),
+    ],
+    "exactly a majority": [
+        ("if quorum(votes)", "if is_exact(votes)"),
+        ("leader if", "define is_exact(s: set of node): 2 * size(s) in {size(node) + 1, size(node) + 2}\nleader if"),
     ],
     "conditional guard": [("role == candidate and t == term", "(if role == candidate then t == term else false)")],
     "mirrored comparison": [("if t > term:", "if not t <= term:")],
