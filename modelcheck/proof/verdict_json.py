@@ -74,7 +74,7 @@ Stated = Annotated[
 NotShown = Annotated[list[str], with_description("The properties that the invariant does not imply.")]
 Clauses = Annotated[
     list[str],
-    with_description("The inferred clauses in the spec's syntax, ready to paste into it. Empty with `--no-search`."),
+    with_description("The inferred clauses in the spec's syntax, with sets for counters. Empty with `--no-search`."),
 ]
 
 

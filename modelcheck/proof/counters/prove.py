@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -67,11 +68,17 @@ def prove_with_counters(
         if count_proved_sizes(proof) > (0 if best is None else count_proved_sizes(best)):
             restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
             counters = CounterProof(rewriting, network, lemma)
-            best = replace(proof, original=protocol, restricted=restricted, counters=counters)
+            best = replace(_omit_line_numbers(proof), original=protocol, restricted=restricted, counters=counters)
         # Ignoring a counter can remove an unsupported construct, but never makes the spec safer.
         if not any(size.is_unsupported for size in proof.sizes):
             break
     return best
+
+
+def _omit_line_numbers(proof: Proof) -> Proof:
+    """Remove the locations of unsupported constructs, which are those of a text that the user does not have."""
+    sizes = (replace(size, refused=re.sub(r" \(line \d+\)$", "", size.refused)) for size in proof.sizes)
+    return replace(proof, sizes=tuple(sizes))
 
 
 def _iter_rewritings(protocol: Protocol) -> Iterator[Rewriting]:

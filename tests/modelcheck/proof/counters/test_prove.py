@@ -41,6 +41,7 @@ def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
     result = prove(specs.SMALL_RANGE, sizes=[3, "any"], recovery_seconds=0.01)
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
     assert "`nat`" in result.to_text()
+    assert "(line " not in result.to_json()["sizes"][1]["refused"]
 
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
