@@ -45,6 +45,8 @@ def interval_of(expression: ir.Expression, known: BoundsSource) -> Interval:
             return known.variable(expression)
         case ir.Entry():
             return interval_of(expression.map, known)
+        case ir.Next():
+            return interval_of(expression.operand, known)
         case ir.Size():
             return 0, known.max_size(expression)
         case ir.Conditional():

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.codegen.instance import InexpressibleError
 from oneleader.codegen.murphi.program import export_murphi
 from oneleader.modelcheck.base.outcome import Limits, Outcome
@@ -176,3 +177,11 @@ def test_rumur_output_is_parsed() -> None:
     )
     found = read_result(output)
     assert (found.states, found.violated, found.length, found.uncovered) == (7, "never", 2, ("c",))
+
+
+def test_step_property_may_compute_with_the_next_value():
+    protocol = api.parse(
+        "protocol p\nprocess node:\n    term: nat = 0\naction advance: term := term + 1\n"
+        "step is_gradual: next(term) - 1 <= term\ncheck small: 2 nodes, term <= 2\n"
+    )
+    assert api.export(protocol, "murphi").files
