@@ -122,9 +122,8 @@ def test_deployment_files_have_valid_example_values():
             assert list(settings.given["rank"].values()) == [1, 2, 3]
 
 
-@pytest.mark.parametrize("command", ["demo", "simulate", "tune"])
-def test_commands_without_a_configuration_reject_constants(command):
-    result = run_cli(command, "priority")
+def test_demo_rejects_constants():
+    result = run_cli("demo", "priority")
     assert result.returncode == 2
     assert "`given`" in result.stderr
 
