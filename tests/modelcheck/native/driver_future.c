@@ -40,7 +40,7 @@ int main(void)
 {
     const struct options options = {.memory_bytes = UINT64_C(1) << 27}, little = {.memory_bytes = UINT64_C(1) << 17};
     struct graph *reached = graph_new(&options, 1, 0);
-    if (!reached || graph_reach(reached))
+    if (!reached || graph_reach(reached, UINT64_MAX))
         return 2;
     printf("%llu\n", (unsigned long long)graph_count(reached));
     recover(&options, reached, 0, CALM);
@@ -51,7 +51,7 @@ int main(void)
     graph_free(reached);
     struct graph *poor = graph_new(&little, 1, 0);
     if (poor)
-        printf("%d\n", graph_reach(poor) == NO_MEMORY || graph_count(poor) < 4000);
+        printf("%d\n", graph_reach(poor, UINT64_MAX) == NO_MEMORY || graph_count(poor) < 4000);
     graph_free(poor);
     return 0;
 }
