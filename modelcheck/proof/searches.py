@@ -88,8 +88,10 @@ class Search:
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
         search_run = run.within(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
-        source: SourceFactory = partial(FrameClauses, tolerates_loss=self.is_for_any_network)
-        if self.effort is not None:
+        source: SourceFactory
+        if self.effort is None:
+            source = partial(FrameClauses, tolerates_loss=self.is_for_any_network)
+        else:
             source = partial(TemplateClauses, effort=self.effort, tolerates_loss=self.is_for_any_network)
         settings = make_search_settings(protocol, self.assumptions)
         settings = with_weakest_network(settings) if self.is_for_any_network else settings
