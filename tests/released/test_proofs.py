@@ -35,6 +35,14 @@ def test_released_certificate_holds(archive, tmp_path):
         assert result["stored_obligations"] == "different"
 
 
+@pytest.mark.slow_beyond(1)
+@pytest.mark.parametrize("construct", ["majority", "exact-majority", "delay", "timers"])
+def test_released_certificate_survives_a_change_of_encoding(construct, tmp_path):
+    status, result = recheck(unpack(V0_2_0 / f"certificate-{construct}.tar.xz", tmp_path))
+    assert (status, result["wrong"], result["open"]) == (0, [], [])
+    assert result["claimed_for"][0].startswith("3 nodes")
+
+
 def replace_in(path, old, new):
     text = path.read_text(encoding="utf-8")
     assert old in text
