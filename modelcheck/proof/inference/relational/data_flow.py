@@ -28,11 +28,16 @@ GHOST_PREFIX = "backers/"
 
 @immutable
 class Effect:
-    """A statement of a handler, with the conditions that are tested on the way to it, whatever their outcome."""
+    """A statement of a handler.
+
+    `tests` are the conditions that are tested on the way to it, whatever their outcome. `path` holds the conjuncts that
+    were true when they were tested.
+    """
 
     handler: ir.Handler
     statement: ir.Assign | ir.Send | ir.Broadcast | ir.Assert
     tests: tuple[ir.Expression, ...]
+    path: tuple[ir.Expression, ...]
 
     @property
     def trigger(self) -> ir.OnMessage | None:
@@ -46,8 +51,27 @@ def list_effects(protocol: Protocol) -> tuple[Effect, ...]:
     for at, handler in enumerate(protocol.handlers):
         earlier = [other for other in protocol.handlers[:at] if _have_same_trigger(other, handler)]
         guards = tuple(test for item in (*earlier, handler) for test in _list_forms(protocol, item.guard))
-        effects += _iter_effects(protocol, handler, handler.body, {}, guards)
+        path = [part for other in earlier for part in _split_condition(_rename_guard(other, handler), holds=False)]
+        path += _split_condition(handler.guard)
+        effects += _iter_effects(protocol, handler, handler.body, {}, guards, tuple(path))
     return tuple(effects)
+
+
+def _rename_guard(source: ir.Handler, target: ir.Handler) -> ir.Expression | None:
+    """Return the guard of one handler with the names of another for the same message, or None for other events."""
+    if not isinstance(source.event, ir.OnMessage) or not isinstance(target.event, ir.OnMessage):
+        return None
+    old, new = ((event.sender, *event.parameters) for event in (source.event, target.event))
+    return source.guard and substitute_locals(source.guard, dict(zip(old, new, strict=True)))
+
+
+def _split_condition(condition: ir.Expression | None, *, holds: bool = True) -> list[ir.Expression]:
+    """Return the conjuncts of a condition, or of its negation."""
+    if isinstance(condition, ir.Not):
+        return _split_condition(condition.operand, holds=not holds)
+    if isinstance(condition, ir.Logical) and condition.connective is (ir.Connective.AND if holds else ir.Connective.OR):
+        return [*_split_condition(condition.left, holds=holds), *_split_condition(condition.right, holds=holds)]
+    return [] if condition is None else [condition if holds else ir.Not(condition)]
 
 
 def _list_forms(protocol: Protocol, condition: ir.Expression | None) -> tuple[ir.Expression, ...]:
@@ -74,25 +98,29 @@ def _iter_effects(
     body: tuple[ir.Statement, ...],
     outer_bindings: Mapping[ir.Local, ir.Expression],
     tests: tuple[ir.Expression, ...],
+    path: tuple[ir.Expression, ...],
 ) -> Iterator[Effect]:
     bindings = dict(outer_bindings)
     for statement in body:
         match statement:
             case ir.Assign() | ir.Send() | ir.Broadcast() | ir.Assert():
-                yield Effect(handler, substitute_locals(statement, bindings), tests)
+                yield Effect(handler, substitute_locals(statement, bindings), tests, path)
             case ir.If(arms):
-                inner = tests
+                inner, skipped = tests, path
                 for arm in arms:
                     inner += substitute_locals(_list_forms(protocol, arm.condition), bindings)
-                    yield from _iter_effects(protocol, handler, arm.body, bindings, inner)
+                    condition = arm.condition and substitute_locals(arm.condition, bindings)
+                    taken = (*skipped, *_split_condition(condition))
+                    yield from _iter_effects(protocol, handler, arm.body, bindings, inner, taken)
+                    skipped += tuple(_split_condition(condition, holds=False))
             case ir.Let(local, value):
                 bindings[local] = substitute_locals(value, bindings)
             case ir.For(_, _, loop):
-                yield from _iter_effects(protocol, handler, loop, bindings, tests)
+                yield from _iter_effects(protocol, handler, loop, bindings, tests, path)
             case ir.Call(name, arguments):
                 procedure = protocol.procedure(name)
                 passed = dict(zip(procedure.parameters, substitute_locals(arguments, bindings), strict=True))
-                yield from _iter_effects(protocol, handler, procedure.body, passed, tests)
+                yield from _iter_effects(protocol, handler, procedure.body, passed, tests, path)
             case ir.Reset() | ir.Stop() | ir.Pass() | ir.Unreachable() | ir.Wait() | ir.Choose():
                 pass
             case _:

@@ -1,7 +1,7 @@
 """Derive fact types from the handlers, so that clauses about them stay short.
 
 A message with flags often plays several roles, such as a pre-vote, a vote and a refusal. Each role becomes a fact type.
-A reply that omits a number of its request means little on its own, so it is also joined with that request.
+A reply that only identifies its request means little on its own, so it is also joined with that request.
 A grant of a lease matters only while it is current, so it is joined with the receiver whose round it carries. The
 same goes for a release.
 """
@@ -15,7 +15,15 @@ from itertools import product
 from math import prod
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, iter_atoms, list_effects
-from oneleader.modelcheck.proof.inference.relational.fact import WIDE, Fact, Form, comparison_sort, list_fact_types
+from oneleader.modelcheck.proof.inference.relational.fact import (
+    WIDE,
+    Fact,
+    Form,
+    comparison_sort,
+    has_value,
+    list_fact_types,
+    list_mode_values,
+)
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_grants, list_timer_pairs, resets
 from oneleader.spec.protocol import (
     Assert,
@@ -27,6 +35,7 @@ from oneleader.spec.protocol import (
     Expression,
     IsArmed,
     Local,
+    Not,
     OnMessage,
     Protocol,
     Read,
@@ -52,17 +61,21 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     derived: list[Fact] = []
     for fact in (fact for fact in facts if fact.form is Form.MESSAGE):
         tested = _list_tested_fields(protocol, fact, effects)
-        for send in effects:
-            if not isinstance(send.statement, Send | Broadcast) or send.statement.message != fact.declared_name:
-                continue
+        for send in list_sends(protocol, fact.declared_name):
             for role in (role for fields in tested for role in _iter_roles(fact, send, fields)):
                 derived.append(role)
                 if fact.declared_name in collected and send.trigger is not None:
-                    derived += _join_with_request(role, requests[send.trigger.message], send)
+                    joins = _join_with_request(role, requests[send.trigger.message], send)
+                    derived += [joined for joined in joins if _adds_to_reply(protocol, joined)]
                 is_about_lease = _list_granted_leases(protocol, send) or _is_release(protocol, fact.declared_name)
                 if is_about_lease and len(role.flags) == _count_flags(fact, send, tested):
                     derived += _join_with_receiver(protocol, role, send, place)
     return tuple(dict.fromkeys((*facts, *derived)))
+
+
+def list_request_joins(protocol: Protocol) -> list[Fact]:
+    """Return the replies that are joined with their requests."""
+    return [fact for fact in list_all_fact_types(protocol) if fact.request is not None and not fact.is_current_grant]
 
 
 def list_collected_messages(protocol: Protocol) -> list[str]:
@@ -200,7 +213,10 @@ def _join_with_receiver(protocol: Protocol, grant: Fact, send: Effect, place: in
 
 
 def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:
-    """Join a reply with the request that it answers, if it echoes some of the request's numbers and omits others."""
+    """Join a reply with the request that it answers, if it echoes some of the request's numbers.
+
+    The request has the flags under which its handler reaches the `send`.
+    """
     assert send.trigger is not None
     fields: dict[Expression, Expression] = dict(zip(send.trigger.parameters, request.bound[2:], strict=True))
     numbers = [column for column in request.columns if comparison_sort(column.type) == WIDE]
@@ -212,8 +228,37 @@ def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:
     addressees = [at for at, argument in _list_arguments(reply, send) if argument == send.trigger.sender]
     if isinstance(send.statement, Send) and send.statement.receiver == send.trigger.sender:
         addressees.insert(0, 1)
-    if not addressees or not 0 < len(echoed) < len(numbers):
+    if not addressees or not echoed:
         return []
+    flags = tuple(
+        (request.columns.index(field), values[0])
+        for parameter, field in fields.items()
+        if len(values := _list_possible_values(parameter, send)) == 1
+    )
     ties = ((0, 1), (addressees[0], 0), *echoed)
     others = [column for at, column in enumerate(request.columns) if all(at != tied for _, tied in ties)]
-    return [replace(reply, columns=(*reply.columns, *others), request=request, ties=ties)]
+    return [replace(reply, columns=(*reply.columns, *others), request=replace(request, flags=flags), ties=ties)]
+
+
+def _list_possible_values(flag: Expression, effect: Effect) -> list[Constant]:
+    """Return the values of a flag or an enumeration that the path to an effect does not rule out."""
+    values = list_mode_values(flag)
+    required = [value for value in values if has_value(flag, value) in effect.path]
+    return required or [value for value in values if Not(has_value(flag, value)) not in effect.path]
+
+
+def _adds_to_reply(protocol: Protocol, joined: Fact) -> bool:
+    """Return whether a request has a number that its reply omits, or a kind that only its identifier reveals."""
+    assert joined.request is not None
+    numbers = sum(comparison_sort(column.type) == WIDE for column in joined.request.columns)
+    echoed = len(joined.ties) - 2
+    kinds = {send.trigger.message for send in list_sends(protocol, joined.declared_name) if send.trigger}
+    return echoed < numbers or (echoed > 1 and (len(kinds) > 1 or bool(joined.request.flags)))
+
+
+def list_sends(protocol: Protocol, message: str) -> list[Effect]:
+    """Return the statements that send a message."""
+    effects = list_effects(protocol)
+    return [
+        item for item in effects if isinstance(item.statement, Send | Broadcast) and item.statement.message == message
+    ]

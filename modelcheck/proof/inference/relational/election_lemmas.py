@@ -16,10 +16,12 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     everyone,
     has_value,
     list_fact_types,
+    list_mode_values,
 )
-from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion, list_mode_values
+from oneleader.modelcheck.proof.inference.relational.inclusions import Inclusion
 from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.relational.number_families import may_equal
 from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
@@ -120,8 +122,11 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             # The owner's variables may have changed since, so only its identity and the subject's numbers remain.
             addressed = [condition for (own, _), condition in ties.items() if own == 1]
             for vote in votes:
-                same_numbers = [[equality(*pair)] for pair in product(_list_numbers(vote), _list_numbers(subject))]
-                yield from (_Tally(subject, (), vote, (*addressed, *same)) for same in same_numbers or [[]])
+                pairs = list(product(_list_numbers(vote), _list_numbers(subject)))
+                same = [
+                    [equality(own, other)] for own, other in pairs if may_equal(protocol, (vote, own), (subject, other))
+                ]
+                yield from (_Tally(subject, (), vote, (*addressed, *item)) for item in (same if pairs else [[]]))
 
 
 def _list_numbers(fact: Fact) -> list[ir.Expression]:

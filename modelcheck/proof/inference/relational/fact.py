@@ -176,6 +176,15 @@ def has_value(column: ir.Expression, constant: ir.Constant) -> ir.Expression:
     return equality(column, constant)
 
 
+def list_mode_values(column: ir.Expression) -> list[ir.Constant]:
+    """Return the values of a flag or an enumeration. The result is empty for any other type."""
+    if isinstance(column.type, BoolType):
+        return [ir.Constant(value, column.type) for value in (True, False)]
+    return (
+        [ir.Constant(value, column.type) for value in column.type.values] if isinstance(column.type, EnumType) else []
+    )
+
+
 def hash_rows(rows: Table) -> Keys:
     """Return a key for each row. A collision could mislead the search, but never the proof."""
     keys = np.zeros(len(rows), dtype=np.int64)

@@ -38,6 +38,7 @@ from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_b
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_branching_walks, sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
+from oneleader.modelcheck.proof.inference.relational.request_lemmas import iter_request_lemmas
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import iter_round_lemmas, list_rounds
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models
 from oneleader.modelcheck.proof.inference.small_state import State, quantify_over_self
@@ -285,6 +286,7 @@ def _generate_lemmas(
         unchecked += [
             *iter_deadline_lemmas(protocol),
             *iter_quorum_lemmas(protocol, inclusions),
+            *iter_request_lemmas(protocol),
             *iter_constant_lemmas(protocol),
         ]
         if effort is ROUND_EFFORT:

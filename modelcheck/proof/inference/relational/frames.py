@@ -16,7 +16,7 @@ import numpy as np
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_request_joins
 from oneleader.modelcheck.proof.inference.relational.fact import (
     CLOCK,
     NARROW,
@@ -192,7 +192,8 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
     """Return the frames of a protocol.
 
     There are frames for single facts and for pairs joined on a process. Unjoined pairs consist of a fact and a process,
-    or of two facts of the same type. If the protocol `has_rounds`, only numbers of the same family are compared.
+    or of two facts of the same type. If the protocol `has_rounds` or request identifiers, only numbers of the same
+    family are compared.
 
     Raises:
         UnprovableError: The protocol has too many fact types or possible clauses.
@@ -221,7 +222,7 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
         if first_fact.form is not Form.MEMBER and (second_fact.form is Form.PROCESS or earlier == later or is_rival):
             joins.append(None)
         frames += [make_frame((first_fact, second_fact), joined) for joined in joins]
-    if has_rounds:
+    if has_rounds or list_request_joins(protocol):
         frames = [_drop_unrelated_numbers(protocol, frame) for frame in frames]
     if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
         raise UnprovableError("this many variables and message fields")

@@ -28,13 +28,15 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     has_value,
     hash_rows,
     is_process,
+    list_mode_values,
 )
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
+from oneleader.modelcheck.proof.inference.relational.number_families import may_equal
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Assign, Broadcast, Constant, Entry, Expression, Protocol, Quantifier, Read, Send
 from oneleader.spec.traversal import walk_nodes
-from oneleader.spec.types import BoolType, EnumType, OptionType, is_number
+from oneleader.spec.types import OptionType, is_number
 
 Ties = tuple[tuple[int, int], ...]
 """Pairs of a subject's column and a witness's column, by index, that are equal."""
@@ -82,11 +84,13 @@ def find_inclusions(protocol: Protocol, tables: Tables, *, keeps_modes: bool = F
     effects = list_effects(protocol)
     for subject in list_all_fact_types(protocol):
         for witness in list_all_fact_types(protocol, 1):
-            if witness.request is not None or subject.request is not None:
+            if subject.request is not None or witness.is_current_grant:
+                continue
+            if witness.request is not None and subject.form is not Form.MEMBER:
                 continue
             causes = [effect for effect in effects if _may_establish(effect, subject, witness)]
             if causes:
-                search = _InclusionSearch(subject, witness, causes, tables)
+                search = _InclusionSearch(protocol, subject, witness, causes, tables)
                 for inclusion in search.iter_inclusions():
                     yield inclusion
                     if keeps_modes and subject.form is Form.MEMBER:
@@ -113,8 +117,10 @@ def _may_establish(effect: Effect, subject: Fact, witness: Fact) -> bool:
 class _InclusionSearch:
     """The search for dependencies between two fact types."""
 
-    def __init__(self, subject: Fact, witness: Fact, causes: Sequence[Effect], tables: Tables) -> None:
-        self.subject, self.witness, self.causes = subject, witness, causes
+    def __init__(
+        self, protocol: Protocol, subject: Fact, witness: Fact, causes: Sequence[Effect], tables: Tables
+    ) -> None:
+        self.protocol, self.subject, self.witness, self.causes = protocol, subject, witness, causes
         self.rows, self.witness_rows = subject.select_rows(tables), witness.select_rows(tables)
 
     def iter_inclusions(self) -> Iterator[Inclusion]:
@@ -188,8 +194,12 @@ class _InclusionSearch:
             sort = comparison_sort(self.witness.columns[at].type)
             # Columns that are equal in all samples are each tried, because they may differ in a reachable state.
             for source, column in enumerate(self.subject.columns):
-                if comparison_sort(column.type) == sort and (is_process(column) or is_number(column.type)):
+                if comparison_sort(column.type) == sort and (is_process(column) or self._may_equal(column, at)):
                     yield from self._extend((*ties, (source, at)), at + 1, valid)
+
+    def _may_equal(self, column: Expression, at: int) -> bool:
+        sides = (self.subject, column), (self.witness, self.witness.columns[at])
+        return is_number(column.type) and may_equal(self.protocol, *sides)
 
     def _replaces(self, stronger: Inclusion, weaker: Inclusion) -> bool:
         """Return whether one dependency makes another not worth trying.
@@ -202,10 +212,3 @@ class _InclusionSearch:
         numbers = [tie for tie in weaker.ties if is_number(self.witness.columns[tie[1]].type)]
         adds_processes = all(is_process(self.witness.columns[other]) for _, other in extra)
         return set(stronger.premises) <= set(weaker.premises) and (adds_processes or not numbers)
-
-
-def list_mode_values(column: Expression) -> list[Constant]:
-    """Return the values of a flag or an enumeration. The result is empty for any other type."""
-    if isinstance(column.type, BoolType):
-        return [Constant(value, column.type) for value in (True, False)]
-    return [Constant(value, column.type) for value in column.type.values] if isinstance(column.type, EnumType) else []

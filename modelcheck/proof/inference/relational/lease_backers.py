@@ -13,8 +13,13 @@ from itertools import count
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import GHOST_PREFIX, is_ghost, list_quorum_tests
-from oneleader.modelcheck.proof.inference.relational.fact import Form, everyone, has_value, list_fact_types
-from oneleader.modelcheck.proof.inference.relational.inclusions import list_mode_values
+from oneleader.modelcheck.proof.inference.relational.fact import (
+    Form,
+    everyone,
+    has_value,
+    list_fact_types,
+    list_mode_values,
+)
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs, resets
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_universal_implication
 from oneleader.spec import protocol as ir

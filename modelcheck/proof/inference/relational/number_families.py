@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_request_joins
 from oneleader.modelcheck.proof.inference.relational.fact import Fact, Form
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
@@ -21,6 +22,11 @@ def are_related(protocol: Protocol, first: tuple[Fact, ir.Expression], second: t
     """Return whether the spec copies or compares the numbers in two columns, directly or through other places."""
     one, other = _locate_column(*first), _locate_column(*second)
     return one == other or other in _find_families(protocol).get(one, ())
+
+
+def may_equal(protocol: Protocol, first: tuple[Fact, ir.Expression], second: tuple[Fact, ir.Expression]) -> bool:
+    """Return whether a lemma may equate two numbers. In samples, a request identifier often equals a term by chance."""
+    return not list_request_joins(protocol) or are_related(protocol, first, second)
 
 
 def _locate_column(fact: Fact, column: ir.Expression) -> Place:

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from itertools import combinations, product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages, list_matched_fields
+from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects, list_quorum_tests
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -20,13 +20,22 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     everyone,
     has_value,
     list_fact_types,
+    list_mode_values,
 )
-from oneleader.modelcheck.proof.inference.relational.inclusions import list_mode_values
 from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
 from oneleader.modelcheck.proof.inference.relational.number_families import are_related
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import contains_node, find_reads, list_free_locals, substitute_self
+from oneleader.spec.traversal import (
+    contains_node,
+    find_nodes,
+    find_reads,
+    list_free_locals,
+    substitute_locals,
+    substitute_part,
+    substitute_self,
+    walk_nodes,
+)
 from oneleader.spec.types import BOOL, BoolType, ProcessType, SetType
 
 
@@ -50,11 +59,33 @@ def list_rounds(protocol: Protocol) -> list[tuple[str, ir.Apply]]:
             (item.statement.variable, item.tests) for item in effects if isinstance(item.statement, ir.Assign)
         ]
         elects = any(name in roles and list_quorum_tests(protocol, guards) for name, guards in assignments)
-        is_numbered = any(name != leader.token.variable for _, name in list_matched_fields(protocol, reply))
-        if is_numbered and not elects:
-            filled = {(leader.kind, name) for name, _ in assignments}
-            rounds += [(reply, test) for test in tests if filled & find_reads(protocol, test)]
+        for test in () if elects else tests:
+            tallies = _list_tallies(protocol, reply, test)
+            used = tuple((item.path, item.statement) for item in tallies)
+            numbers = {part for part in find_nodes(used, ir.Local) if comparison_sort(part.type) == WIDE}
+            if numbers - {field for item in tallies for field in _list_term_fields(item, leader.token)}:
+                rounds.append((reply, test))
     return rounds
+
+
+def _list_tallies(protocol: Protocol, reply: str, test: ir.Apply) -> list[Effect]:
+    """Return the assignments that record the sender of a reply in a variable that a quorum test reads."""
+    reads = find_reads(protocol, test)
+    return [
+        effect
+        for effect in list_effects(protocol)
+        if effect.trigger is not None and effect.trigger.message == reply and isinstance(effect.statement, ir.Assign)
+        if (effect.handler.kind, effect.statement.variable) in reads
+        if effect.trigger.sender in walk_nodes(effect.statement)
+    ]
+
+
+def _list_term_fields(effect: Effect, term: ir.Read) -> list[ir.Local]:
+    """Return the fields of a message that its handler compares with the term."""
+    assert effect.trigger is not None
+    compared = [{test.left, test.right} for test in find_nodes(effect.handler, ir.Compare)]
+    compared += [{test.left, test.right} for test in find_nodes(effect.tests, ir.Compare)]
+    return [field for field in effect.trigger.parameters if {field, term} in compared]
 
 
 def iter_round_lemmas(protocol: Protocol) -> Iterator[Lemma]:
@@ -114,19 +145,31 @@ class _Round:
         return [has_value(column, value) for column in columns for value in list_mode_values(column)]
 
     def _list_silence_conditions(self) -> list[ir.Expression]:
-        """Return the conditions that a process has not been counted, and has no current reply in flight."""
+        """Return the conditions that a process has not been counted, and has no reply in flight that would count."""
         owner, protocol = self._owner.bound[0], self._protocol
         reply = next(
             fact for fact in list_fact_types(protocol, 1) if fact.name == f"{Form.MESSAGE.value}/{self._reply}"
         )
-        kind = protocol.kind(self._owner.declared_name)
-        current = [equality(reply.bound[0], self._member), equality(reply.bound[1], owner)]
-        current += [
-            equality(reply.bound[2 + at], ir.Read(owner, variable, kind.variable(variable).type))
-            for at, variable in list_matched_fields(protocol, self._reply)
-        ]
-        is_counted = ir.Member(self._member, substitute_self(self._test.arguments[0], owner))
-        return [ir.Not(is_counted), reply.quantified(ir.Quantifier.FORALL, ir.Not(conjoin_expressions(current)))]
+        is_counted = _make_membership(self._member, self._test.arguments[0])
+        conditions: list[ir.Expression] = [ir.Not(is_counted)]
+        for tally in _list_tallies(protocol, self._reply, self._test):
+            assert tally.trigger is not None and isinstance(tally.statement, ir.Assign)
+            fields = dict(zip(tally.trigger.parameters, reply.bound[2:], strict=True))
+            counts = [part for part in tally.path if not fields.keys().isdisjoint(list_free_locals(part))]
+            # A later term deposes the leader, even if that happens in a statement before the path.
+            terms = (
+                field for field in _list_term_fields(tally, self._term) if equality(field, self._term) not in counts
+            )
+            counts += [ir.Not(ir.Compare(ir.Comparison.GREATER, field, self._term)) for field in terms]
+            for entry in find_nodes(is_counted, ir.Entry):
+                if isinstance(entry.map, ir.Read) and entry.map.variable == tally.statement.variable:
+                    counts.append(substitute_part(is_counted, entry, tally.statement.value))
+            names = {**fields, tally.trigger.sender: self._member, self._member: self._member}
+            known = (part for part in dict.fromkeys(counts) if names.keys() >= set(list_free_locals(part)))
+            named = substitute_locals(tuple(known), names)
+            current = [equality(reply.bound[0], self._member), equality(reply.bound[1], owner), *named]
+            conditions.append(reply.quantified(ir.Quantifier.FORALL, ir.Not(conjoin_expressions(current))))
+        return [substitute_self(condition, owner) for condition in dict.fromkeys(conditions)]
 
     def _make_lemma(
         self, subject: Fact, premises: list[ir.Expression], conditions: list[ir.Expression], name: str, role: str
@@ -139,3 +182,11 @@ class _Round:
     def _list_terms(self, fact: Fact) -> list[ir.Expression]:
         numbers = (column for column in fact.columns if comparison_sort(column.type) == WIDE)
         return [number for number in numbers if are_related(self._protocol, (fact, number), (self._owner, self._term))]
+
+
+def _make_membership(member: ir.Local, members: ir.Expression) -> ir.Expression:
+    """Build the condition that a process is in a set, with the condition of a comprehension written out."""
+    if isinstance(members, ir.Comprehension) and isinstance(members.domain, ir.Everyone):
+        condition: ir.Expression = substitute_locals(members.condition, {members.variable: member})
+        return condition
+    return ir.Member(member, members)
