@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_matched_fields
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collecting_sets, list_matched_fields
 from oneleader.modelcheck.proof.inference.relational.lease_timers import (
     TimerPair,
     list_grants,
@@ -85,7 +85,7 @@ def _iter_templates(protocol: Protocol, pair: TimerPair) -> Iterator[tuple[str, 
                 f"    implies {cover(timer)}",
             ],
         )
-        for name in _list_collecting_sets(protocol, grant):
+        for name in list_collecting_sets(protocol, grant):
             lines = [f"{holders} forall g in h.{name}:", f"    <collecting> and g != h implies {cover(timer)}"]
             yield f"{name}_are_covered", lines
     is_covered = cover(lease.timer, pair.offsets[-1])
@@ -115,9 +115,3 @@ def _choose_round_timer(protocol: Protocol, pair: TimerPair, grant: str) -> str:
     )
     clocks = (other.lease for other in list_timer_pairs(protocol) if other.lease.kind == pair.lease.kind)
     return next((clock for clock in clocks if resets(protocol, starting, clock)), pair.lease).timer
-
-
-def _list_collecting_sets(protocol: Protocol, grant: str) -> list[str]:
-    assignments = (item.statement for item in list_effects(protocol) if item.trigger and item.trigger.message == grant)
-    growing = (item for item in assignments if isinstance(item, ir.Assign) and isinstance(item.value, ir.SetOperation))
-    return list(dict.fromkeys(item.variable for item in growing))

@@ -38,6 +38,11 @@ BROKEN = {
     "renewed_lease": ("reset lease since probe", "reset lease"),
     "follower_lease": ("t < term or loyal or state", "t < term or state"),
     "watched_record": ("reset safe since sent", "reset safe"),
+    "lease_transfer": ("    transferring := true\n    drop_lease()\n", "    transferring := true\n"),
+    "stepped_down": ("    step_down(term)\n", ""),
+    "session_lock": (" if s == last_session:", ":"),
+    "observed_lease": ("observed: 6 s", "observed: 4 s"),
+    "counted_redlock": (" and stored == v", ""),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }

@@ -14,7 +14,7 @@ from functools import lru_cache
 from itertools import product
 from math import prod
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, iter_atoms, list_effects
+from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, is_ghost, iter_atoms, list_effects
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -25,6 +25,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_mode_values,
 )
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_grants, list_timer_pairs, resets
+from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_superseded_conditions
 from oneleader.spec.protocol import (
     Assert,
     Assign,
@@ -40,6 +41,7 @@ from oneleader.spec.protocol import (
     Protocol,
     Read,
     Send,
+    SetOperation,
     TimerClock,
 )
 from oneleader.spec.traversal import walk_nodes
@@ -70,6 +72,7 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 is_about_lease = _list_granted_leases(protocol, send) or _is_release(protocol, fact.declared_name)
                 if is_about_lease and len(role.flags) == _count_flags(fact, send, tested):
                     derived += _join_with_receiver(protocol, role, send, place)
+    derived += _list_counted_grants(protocol, facts, derived)
     return tuple(dict.fromkeys((*facts, *derived)))
 
 
@@ -209,7 +212,31 @@ def _join_with_receiver(protocol: Protocol, grant: Fact, send: Effect, place: in
         for lease in _list_granted_leases(protocol, send)
         if any(resets(protocol, handler, lease) for handler in starting)
     ]
+    for is_superseded in list_superseded_conditions(protocol, receiver.bound[0]):
+        joined = replace(joined, flags=(*joined.flags, (joined.columns.index(is_superseded), Constant(False, BOOL))))
     return [replace(joined, flags=(*joined.flags, (at, Constant(True, BOOL)))) for at in running] or [joined]
+
+
+def _list_counted_grants(protocol: Protocol, facts: Sequence[Fact], derived: Sequence[Fact]) -> list[Fact]:
+    """Restrict the sets that collect grants as the grants are restricted, if a transfer may override them."""
+    counted = []
+    for grant, members in product(derived, facts):
+        owner = grant.request
+        if owner is None or not grant.is_current_grant or not list_superseded_conditions(protocol, owner.bound[0]):
+            continue
+        if members.form is Form.MEMBER and members.declared_name in list_collecting_sets(protocol, grant.declared_name):
+            columns = (*members.bound, *owner.columns[1:])
+            tested = ((grant.columns[at], value) for at, value in grant.flags)
+            flags = tuple((columns.index(column), value) for column, value in tested if column in owner.columns)
+            counted.append(replace(members, columns=columns, flags=flags, request=owner, ties=((1, 0),)))
+    return counted
+
+
+def list_collecting_sets(protocol: Protocol, message: str) -> list[str]:
+    """Return the sets that the receiver of a message adds to or removes from."""
+    statements = (item.statement for item in list_effects(protocol) if item.trigger and item.trigger.message == message)
+    growing = (item for item in statements if isinstance(item, Assign) and isinstance(item.value, SetOperation))
+    return list(dict.fromkeys(item.variable for item in growing if not is_ghost(item.variable)))
 
 
 def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:

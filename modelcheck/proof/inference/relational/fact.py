@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, is_narrow
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
 from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, list_compared_clocks
+from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_superseded_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import NOT_ARMED
@@ -111,7 +112,8 @@ class Fact:
             requests = self.request.select_rows(tables)
             own, other = ([0, *(1 + tie[side] for tie in self.ties)] for side in (0, 1))
             left, right = match_keys(hash_rows(rows[:, own]), hash_rows(requests[:, other]))
-            rows = np.concatenate((rows[left], np.delete(requests[right], other, axis=1)), axis=1)
+            added = np.delete(requests[right], other, axis=1)
+            rows = np.concatenate((rows[left, : 1 + len(self.columns) - added.shape[1]], added), axis=1)
         for at, constant in self.flags:
             rows = rows[rows[:, 1 + at] == encode_table_value(constant.value, constant.type)]
         return rows
@@ -258,7 +260,8 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     for kind in protocol.kinds:
         (process,) = bound(("p", ProcessType(kind.name)))
         conditions = (substitute_self(expression, process) for expression in list_state_conditions(protocol, kind.name))
-        facts.append(Fact(Form.PROCESS, kind.name, (process,), (process, *iter_reads(process), *conditions)))
+        columns = (process, *iter_reads(process), *conditions, *list_superseded_conditions(protocol, process))
+        facts.append(Fact(Form.PROCESS, kind.name, (process,), columns))
     for message in protocol.messages:
         given = bound(("p", ProcessType(message.sender)), ("q", ProcessType(message.receiver)), *message.parameters)
         facts.append(

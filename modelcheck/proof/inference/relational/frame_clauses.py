@@ -35,6 +35,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LI
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_backer_lemmas
+from oneleader.modelcheck.proof.inference.relational.lease_lemmas import iter_transfer_lemmas
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_branching_walks, sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
@@ -236,7 +237,8 @@ def _relates_collected(frame: Frame) -> bool:
 
     Such a clause usually follows from one about the message that the process has sent.
     """
-    is_collected = any(fact.form is Form.MEMBER and not is_ghost(fact.declared_name) for fact in frame.facts)
+    members = (fact for fact in frame.facts if fact.form is Form.MEMBER and not fact.is_current_grant)
+    is_collected = any(not is_ghost(fact.declared_name) for fact in members)
     return is_collected and len(frame.facts) > 1 and all(fact.form is not Form.PROCESS for fact in frame.facts)
 
 
@@ -284,6 +286,7 @@ def _generate_lemmas(
         inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort is ROUND_EFFORT))
         unchecked = [*(iter_backer_lemmas if list_timer_pairs(protocol) else iter_round_lemmas)(protocol)]
         unchecked += [
+            *iter_transfer_lemmas(protocol),
             *iter_deadline_lemmas(protocol),
             *iter_quorum_lemmas(protocol, inclusions),
             *iter_request_lemmas(protocol),
