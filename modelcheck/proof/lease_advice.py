@@ -31,7 +31,10 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
     clocks = proof.setting(None).protocol.clocks
     assert clocks is not None
     if clocks.delay is not None:
-        yield "No invariant can mention the age of a message. If safety relies on `delay`, use `oneleader check`."
+        yield (
+            "A proof uses `delay` only to limit a timer that a sender resets whenever it sends the message. If safety "
+            "relies on `delay` in another way, use `oneleader check`."
+        )
     if format_lease_templates(proof):
         yield "If safety relies on the timers, fill in the templates below and pass them with --clauses FILE."
     elif clocks.pauses:

@@ -96,7 +96,9 @@ class Search:
         settings = make_search_settings(protocol, self.assumptions)
         settings = with_weakest_network(settings) if self.is_for_any_network else settings
         if self.effort is None:
-            settings = {size: replace(item, protocol=add_backers(item.protocol)) for size, item in settings.items()}
+            # The messages have no age, but the `delay` still limits some timers of their senders.
+            recorded = replace(add_backers(settings[FIRST_SIZE].protocol), timing=attempts.protocol.timing)
+            settings = {size: replace(item, protocol=recorded) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
         invariant = search.find_invariant()
         if invariant is None and self == Search(attempts.assumptions):
@@ -161,7 +163,7 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
 
 
 def _drop_delay(protocol: Protocol) -> Protocol:
-    """Let messages take any time. No clause can mention their age, and what holds for any delay holds for a limit."""
+    """Remove the age of messages. No clause can mention it, and what holds for any delay holds for a limit."""
     return protocol if protocol.timing is None else replace(protocol, timing=replace(protocol.timing, delay=None))
 
 

@@ -37,6 +37,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     negation,
     number,
 )
+from oneleader.modelcheck.proof.encode.message_ages import is_mentioned, list_timed_messages, make_clock_bound
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -367,6 +368,7 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
             f"the clock of a {clock.kind}'s {clock.timer} runs exactly while the timer is armed",
             lambda view, c=clock: setting.every(c.kind, lambda p: encode_clock_matches_timer(view, c, p)),  # type: ignore[misc]
         )
+    yield from _iter_age_claims(setting)
     for message in setting.protocol.messages:
         if message.parameters:
             yield Claim(
@@ -411,6 +413,18 @@ def _iter_well_formedness_claims(setting: Setting) -> Iterator[Claim]:
                 f"a {leader.kind} has led only with its own ballots",
                 lambda view: _encode_token_ownership(setting, leader.kind, view),
             )
+
+
+def _iter_age_claims(setting: Setting) -> Iterator[Claim]:
+    clocks = setting.protocol.clocks
+    if clocks is None or clocks.delay is None:
+        return
+    for timed in list_timed_messages(setting.protocol, setting.faults):
+        message, timer = timed.message.name, timed.clock.timer
+        for age in range(timed.delay + 1) if is_mentioned(setting.protocol, timed) else ():
+            text = f"the sender of a {message} message of age {age} has reset its {timer} timer since then"
+            bound = claim_from_expression(setting, "", make_clock_bound(timed, age, has_age=True), None)
+            yield Claim(f"{timer}_at_age_{age}_of_{message}", text, bound.holds)
 
 
 def _tokens_are_ballots(setting: Setting) -> bool:

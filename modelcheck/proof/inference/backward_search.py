@@ -272,6 +272,8 @@ class BackwardSearch:
         def is_refuted(part: InvariantPart) -> bool:
             if not isinstance(part, Lemma | str):
                 return not self.source.holds(part)
+            if isinstance(part, Lemma) and part.is_assumed:
+                return False
             return (_is_deep(aim) or not _is_deep(part)) and world.is_broken(part, model)
 
         dropped = {aim, *filter(is_refuted, self.tried)}

@@ -55,6 +55,8 @@ class WorldQueries:
         if isinstance(aim, Goal) and aim.name in self._properties:
             yield 0, ANY_STATE, [-self._holds(aim.name, self.before, is_asked=True)]
             return
+        if isinstance(aim, Lemma) and aim.is_assumed:
+            return
         reads = frozenset() if isinstance(aim, Goal) else self._reads(aim)
         for at, step in enumerate(world.steps):
             if not isinstance(aim, Goal):

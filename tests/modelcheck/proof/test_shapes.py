@@ -10,11 +10,13 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples
 from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.attempts import make_setting, make_unattempted_proof
+from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
 from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses
 from oneleader.modelcheck.proof.inference.relational.frames import build_frames
 from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
+from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_transfer_messages
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
@@ -43,6 +45,7 @@ BROKEN = {
     "session_lock": (" if s == last_session:", ":"),
     "observed_lease": ("observed: 6 s", "observed: 4 s"),
     "counted_redlock": (" and stored == v", ""),
+    "delayed_lease": ("delay 1 s", "delay 2 s"),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }
@@ -95,6 +98,36 @@ def test_only_a_positive_answer_to_the_running_request_is_a_current_grant():
 def test_backers_are_recorded_only_if_a_quorum_starts_a_timer(name, count):
     protocol = add_clocks(load(name))
     assert len(add_backers(protocol).kinds[0].variables) == len(protocol.kinds[0].variables) + count
+
+
+@pytest.mark.parametrize(
+    ("edits", "expected"),
+    [
+        ((), [("grant", "expiry", 1)]),
+        ((("    reset expiry\n", "    if holder == none: reset expiry\n"),), []),
+        ((("restart of client", "crash of client"),), []),
+        ((("restart of client", "partition"),), []),
+        ((("restart of client", "crash of server"),), [("grant", "expiry", 1)]),
+    ],
+)
+def test_delay_limits_only_a_timer_that_each_send_resets(edits, expected):
+    protocol = load("delayed_lease", *edits)
+    timed = list_timed_messages(add_clocks(protocol), protocol.faults)
+    assert [(item.message.name, item.clock.timer, item.delay) for item in timed] == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("ticks", "is_true"), [(1, True), (0, False)])
+def test_timer_of_a_sender_is_limited_by_the_delay_and_no_less(ticks, is_true):
+    text = load("delayed_lease").source.text.partition("safety ")[0]
+    protocol = api.parse(f"{text}invariant prompt: forall grant() from s to c: s.elapsed(expiry) <= {ticks}\n")
+    assert prove(protocol, replace(PATIENT, search=False)).proved is is_true
+
+
+def test_only_a_message_that_starts_an_election_is_a_transfer():
+    assert list_transfer_messages(add_clocks(load("lease_transfer"))) == ("timeout_now",)
+    assert not list_transfer_messages(add_clocks(load("renewed_lease")))
+    assert not list_transfer_messages(load("transfer")), "it has no lease"
 
 
 def test_round_is_recognized_but_an_election_is_not():
@@ -155,11 +188,11 @@ def test_lease_that_does_not_rely_on_its_delay_is_proved_for_any_size():
 
 
 @pytest.mark.slow
-def test_search_stops_at_once_if_a_lease_relies_on_its_delay():
-    protocol = api.load("shedlock")
+def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends():
+    protocol = load("delayed_lease", ("restart of client", "crash of client"))
     lines = []
     assert not prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)).proved
-    assert any(line.startswith("one_runs does not hold") for line in lines)
+    assert any(line.startswith("one_holder does not hold") for line in lines)
 
 
 @pytest.mark.slow

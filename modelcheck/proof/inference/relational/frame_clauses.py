@@ -35,8 +35,8 @@ from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LI
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_backer_lemmas
-from oneleader.modelcheck.proof.inference.relational.lease_lemmas import iter_transfer_lemmas
-from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
+from oneleader.modelcheck.proof.inference.relational.lease_lemmas import iter_delay_lemmas, iter_transfer_lemmas
+from oneleader.modelcheck.proof.inference.relational.lease_timers import list_grants, list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_branching_walks, sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
 from oneleader.modelcheck.proof.inference.relational.request_lemmas import iter_request_lemmas
@@ -124,11 +124,15 @@ class FrameClauses(ClauseSource):
         ]
         prefers_messages = self._effort is ROUND_EFFORT and not tolerates_loss
         self._indirect = {frame for frame in frames if prefers_messages and _relates_collected(frame)}
+        # If contenders time a lease themselves, even the simplest clauses rest on those about two unrelated processes.
+        is_watched = any(not list_grants(protocol, pair.promise) for pair in list_timer_pairs(protocol))
+        self._unjoined = Rank.LONG if is_watched else Rank.FAR
         self._samples = _sample_states(settings, self._effort, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
         self.violated = _find_violated(protocol, samples) if protocol.timed else None
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
+        generated += iter_delay_lemmas(protocol, settings[FIRST_SIZE].faults)
         self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
         self.lemmas = [item for item in self.lemmas if not (tolerates_loss and _needs_message(item))]
         self.sample_count = len(samples)
@@ -160,7 +164,7 @@ class FrameClauses(ClauseSource):
         elif len(facts) == 1:
             rank = Rank.NEAR if length < 3 else Rank.JOINED
         else:
-            rank = Rank.FAR if part.frame.joined is None else (Rank.NEAR, Rank.JOINED, Rank.LONG)[length - 1]
+            rank = self._unjoined if part.frame.joined is None else (Rank.NEAR, Rank.JOINED, Rank.LONG)[length - 1]
         return rank, length, sum(fact.form is not Form.PROCESS for fact in facts), len(part.spoken)
 
     def prepare(self, state: State) -> None:

@@ -1,4 +1,4 @@
-"""Generate the candidate lemmas for a lease that a leadership transfer may override. See `lease_transfer`."""
+"""Generate the candidate lemmas for a lease that relies on the message `delay`, or that a transfer may override."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import product
 
+from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages, make_clock_bound
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects, list_quorum_tests
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collecting_sets
@@ -19,15 +20,27 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
     list_mode_values,
 )
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
 from oneleader.modelcheck.proof.inference.relational.lease_transfer import (
     list_superseded_conditions,
     list_transfer_messages,
 )
 from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
+from oneleader.spec.clock_limits import NOT_ARMED
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import find_reads, substitute_self
+from oneleader.spec.traversal import find_nodes, find_reads, substitute_part, substitute_self
 from oneleader.spec.types import NAT, NumberType
+
+
+def iter_delay_lemmas(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> Iterator[Lemma]:
+    """Yield lemmas stating that a message arrives before a timer of its sender has run for longer than the delay."""
+    for timed in list_timed_messages(protocol, faults):
+        name, timer, bound = timed.message.name, timed.clock.timer, make_clock_bound(timed, timed.delay)
+        (read,) = find_nodes(bound, ir.Read)
+        clock = replace(read, type=ClockType(NOT_ARMED, timed.clock.top, timed.clock))
+        role = f"a {name} message is in flight only shortly after a reset of the {timer} timer"
+        yield Lemma(substitute_part(bound, read, clock), f"{name} arrives in time", role, is_assumed=True)
 
 
 def iter_transfer_lemmas(protocol: Protocol) -> Iterator[Lemma]:

@@ -68,6 +68,8 @@ class Lemma:
     is_deep: bool = False
     is_last_resort: bool = False
     """Whether frame clauses should depend on this lemma only if simpler hypotheses do not suffice."""
+    is_assumed: bool = False
+    """Whether it follows from a part of the spec that the search leaves out, so that only the solver can prove it."""
     printed: ir.Expression | None = None
     """The expression to print and prove, if the search works on a simplified protocol."""
 

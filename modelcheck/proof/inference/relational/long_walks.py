@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple
 
+from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages
+from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, packet_order
 from oneleader.modelcheck.semantics.reference import (
     CandidateStep,
@@ -105,7 +107,8 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
             first = max(len(undelivered) - RECENT_MESSAGE_COUNT, 0) if rng.random() < recency_bias else 0
             arriving = [undelivered.pop(rng.randrange(first, len(undelivered)))]
         elif model.protocol.clocks is not None and rng.random() < LEAP_PROBABILITY:
-            state = _let_time_pass(model, state, rng)
+            state = _drop_overdue(model, _let_time_pass(model, state, rng))
+        arriving = [packet for packet in arriving if packet in state.packets]
         narrowed = state._replace(packets=frozenset(arriving))
         offered = []
         for offer in iter_candidate_steps(model, narrowed):
@@ -116,12 +119,22 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
             taken = offer.taken()
             if taken.state is not None and taken.state != narrowed:
                 undelivered += [packet for packet in taken.sent if packet not in state.packets]
-                state = taken.state._replace(packets=state.packets | taken.state.packets)
+                state = _drop_overdue(model, taken.state._replace(packets=state.packets | taken.state.packets))
                 yield _Position(state, tuple(undelivered))
                 break
         else:
             if not undelivered and not arriving:
                 return
+
+
+def _drop_overdue(model: Model, state: State) -> State:
+    """Remove the messages that a clock of their sender shows to be older than the spec's `delay`."""
+    for timed in list_timed_messages(model.protocol, model.faults):
+        read = make_reader(model, state)
+        sent = (packet for packet in state.packets if packet.message == timed.message.name)
+        overdue = {packet for packet in sent if read(packet.sender, timed.clock.variable) > timed.delay}
+        state = state._replace(packets=state.packets - overdue)
+    return state
 
 
 def _shuffle_steps(model: Model, offered: list[CandidateStep], rng: random.Random) -> list[CandidateStep]:
