@@ -7,13 +7,19 @@ most one reply, or a voter replies once per round, or the counting process remem
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import combinations, permutations, product
 from typing import Any
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, increments
 from oneleader.modelcheck.proof.encode.setting import Setting
-from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, make_sample
+from oneleader.modelcheck.proof.inference.atom import (
+    Sample,
+    conjoin_expressions,
+    disjoin_expressions,
+    equality,
+    make_sample,
+)
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, ClauseSource, InvariantPart, Rank
 from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_armed_lemmas
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
@@ -102,6 +108,10 @@ class _Pattern:
         )
         self.rounds = [field for field in self.fields if isinstance(field.type, NatType)]
 
+    def list_keys(self) -> list[tuple[ir.Local, ...]]:
+        """Return the fields that may identify a round: one number, or a term and a number within it."""
+        return [key for length in (1, 2) for key in combinations(self.rounds, length)]
+
     def list_filters(self) -> list[Conditions]:
         """Return the conditions that may distinguish the messages that count, such as that a vote is granted."""
         named = (equality(field, self.receiver) for field in self.fields if _may_hold(field.type, self.receiver.type))
@@ -180,8 +190,8 @@ class _Candidates:
                 yield Lemma(first.quantify(conditions, apart), f"{name}_to_another", f"no process sends itself {name}")
             renaming = dict(zip(first.fields, second.fields, strict=True))
             both = (*conditions, *substitute_locals(conditions, renaming))
-            for field in first.rounds:
-                once = first.quantify(both, _differ(field, renaming[field]), second)
+            for key in first.list_keys():
+                once = first.quantify(both, _differ_somewhere(key, [renaming[field] for field in key]), second)
                 yield Lemma(once, f"one_{name}_per_round", f"a link holds at most one {name} message per round")
             for field, current in product(first.rounds, self._list_rounds(self._owner)):
                 begun = first.quantify(conditions, ir.Compare(ir.Comparison.LESS_EQUAL, field, current))
@@ -192,6 +202,18 @@ class _Candidates:
                     yield Lemma(early, f"{name}_after_phase", f"a round has no {name} message before it needs one")
                     pending = first.quantify((*premises, equality(field, current)), uncounted)
                     yield Lemma(pending, f"{name}_not_counted", f"a voter with {name} in flight is not counted yet")
+            yield from self._iter_nested(first, conditions)
+
+    def _iter_nested(self, message: _Pattern, conditions: Conditions) -> Iterator[Lemma]:
+        """Yield the like for rounds that are numbered within a term, and may start again in the next."""
+        name, currents = message.name, permutations(self._list_rounds(self._owner), 2)
+        for (outer, inner), (term, current), phase in product(permutations(message.rounds, 2), currents, self._phases):
+            premises = (*conditions, *phase, equality(outer, term))
+            begun = message.quantify(premises, ir.Compare(ir.Comparison.LESS_EQUAL, inner, current))
+            yield Lemma(begun, f"{name}_round_has_begun", f"no {name} message belongs to a future round")
+            if outer.identity > inner.identity:  # The other order gives the same lemma.
+                pending = message.quantify((*premises, equality(inner, current)), ir.Not(self._is_counted))
+                yield Lemma(pending, f"{name}_not_counted", f"a voter with {name} in flight is not counted yet")
 
     def _iter_answered(self, reply: _Pattern) -> Iterator[Lemma]:
         """Yield that a request is no longer in flight once its reply is."""
@@ -199,9 +221,11 @@ class _Candidates:
         same_link = equality(sender, self._owner), equality(receiver, self._voter)
         for message, conditions in product(self._requests, reply.list_filters()):
             request = _Pattern(message, sender, receiver, -200)
-            for asked, answered, kind in product(request.rounds, reply.rounds, request.list_filters()):
-                gone = reply.quantify(conditions, request.quantify((*same_link, *kind), _differ(asked, answered)))
-                yield Lemma(gone, f"{request.name}_is_consumed", f"{reply.name} replaces its {request.name} message")
+            for asked, kind in product(request.list_keys(), request.list_filters()):
+                for answered in permutations(reply.rounds, len(asked)):
+                    is_gone = request.quantify((*same_link, *kind), _differ_somewhere(asked, answered))
+                    role = f"{reply.name} replaces its {request.name} message"
+                    yield Lemma(reply.quantify(conditions, is_gone), f"{request.name}_is_consumed", role)
 
     def _iter_remembered(self, reply: _Pattern) -> Iterator[Lemma]:
         """Yield that a voter remembers the round in which it has replied."""
@@ -251,6 +275,10 @@ def _may_hold(declared: Type, value: Type) -> bool:
 
 def _differ(left: ir.Expression, right: ir.Expression) -> ir.Expression:
     return ir.Compare(ir.Comparison.DIFFERENT, left, right)
+
+
+def _differ_somewhere(left: Sequence[ir.Expression], right: Sequence[ir.Expression]) -> ir.Expression:
+    return disjoin_expressions([*map(_differ, left, right)])
 
 
 def _imply(premises: Conditions, conclusion: ir.Expression) -> ir.Expression:

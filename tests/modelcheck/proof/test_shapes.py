@@ -46,6 +46,10 @@ BROKEN = {
     "observed_lease": ("observed: 6 s", "observed: 4 s"),
     "counted_redlock": (" and stored == v", ""),
     "delayed_lease": ("delay 1 s", "delay 2 s"),
+    "waited_lease": ("old_lease: 4 s", "old_lease: 3 s"),
+    "sql_lease": ("    if owner == w:\n        reset expires_at", "        reset expires_at"),
+    "vote_lease": (" and granted_epoch <= e:", ":"),
+    "ack_counter": (" and r == round:", ":"),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }

@@ -8,7 +8,7 @@ same goes for a release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import product
@@ -38,13 +38,15 @@ from oneleader.spec.protocol import (
     Local,
     Not,
     OnMessage,
+    OnTimeout,
     Protocol,
     Read,
+    Self,
     Send,
     SetOperation,
     TimerClock,
 )
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.traversal import find_nodes, walk_nodes
 from oneleader.spec.types import BOOL, BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10
@@ -69,7 +71,7 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
                 if fact.declared_name in collected and send.trigger is not None:
                     joins = _join_with_request(role, requests[send.trigger.message], send)
                     derived += [joined for joined in joins if _adds_to_reply(protocol, joined)]
-                is_about_lease = _list_granted_leases(protocol, send) or _is_release(protocol, fact.declared_name)
+                is_about_lease = _list_granted_leases(protocol, send) or is_release(protocol, fact.declared_name)
                 if is_about_lease and len(role.flags) == _count_flags(fact, send, tested):
                     derived += _join_with_receiver(protocol, role, send, place)
     derived += _list_counted_grants(protocol, facts, derived)
@@ -140,7 +142,7 @@ def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
     """
     assert isinstance(send.statement, Send | Broadcast)
     message = protocol.message(send.statement.message)
-    pairs = [pair for pair in list_timer_pairs(protocol) if pair.lease.kind == message.receiver]
+    pairs = [pair for pair in list_timer_pairs(protocol, ignores_pauses=True) if pair.lease.kind == message.receiver]
     receivers = tuple(item for item in protocol.handlers if getattr(item.event, "message", None) == message.name)
     starts_lease = any(resets(protocol, receivers, pair.lease) for pair in pairs)
     leases = []
@@ -151,15 +153,29 @@ def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
     return leases
 
 
-def _is_release(protocol: Protocol, name: str) -> bool:
-    """Return whether a holder's message changes the state of a server, but renews no promise."""
+def is_release(protocol: Protocol, name: str) -> bool:
+    """Return whether a holder's message changes the state of a server but renews no promise, or ends one at a peer."""
     message = protocol.message(name)
     effects = [effect for effect in list_effects(protocol) if effect.trigger and effect.trigger.message == name]
-    return any(isinstance(effect.statement, Assign) for effect in effects) and any(
-        pair.lease.kind == message.sender != message.receiver == pair.promise.kind
+    assigned = {effect.statement.variable for effect in effects if isinstance(effect.statement, Assign)}
+    return any(
+        (pair.lease.kind, pair.promise.kind) == (message.sender, message.receiver)
+        and (bool(assigned) if message.sender != message.receiver else _ends_promise(protocol, effects, pair.promise))
         and not any(resets(protocol, effect.handler, pair.promise) for effect in effects)
         for pair in list_timer_pairs(protocol)
     )
+
+
+def _ends_promise(protocol: Protocol, effects: Sequence[Effect], promise: TimerClock) -> bool:
+    """Return whether some effects do all that the expiry of a grantor's timer does, without a reply."""
+
+    def list_assignments(among: Iterable[Effect]) -> set[tuple[str, Expression]]:
+        statements = (item.statement for item in among if isinstance(item.statement, Assign))
+        return {(item.variable, item.value) for item in statements if item.variable != promise.variable}
+
+    expiry = list_assignments(item for item in list_effects(protocol) if item.handler.event == OnTimeout(promise.timer))
+    is_silent = all(isinstance(effect.statement, Assign | Assert) for effect in effects)
+    return bool(list_grants(protocol, promise) and expiry) and is_silent and expiry <= list_assignments(effects)
 
 
 def _count_flags(fact: Fact, send: Effect, tested: Sequence[frozenset[Local]]) -> int:
@@ -182,6 +198,19 @@ def list_matched_fields(protocol: Protocol, message: str) -> list[tuple[int, str
     return list(dict.fromkeys(matched))
 
 
+def _list_holder_fields(protocol: Protocol, message: str) -> list[int]:
+    """Return the index of each field that a receiver compares with itself, to learn whether it is the holder."""
+    fields = []
+    for effect in list_effects(protocol):
+        if effect.trigger is not None and effect.trigger.message == message:
+            for test in find_nodes((effect.tests, effect.statement), Compare):
+                sides = (test.left, test.right)
+                is_equation = test.comparison in (Comparison.EQUAL, Comparison.DIFFERENT)
+                if is_equation and any(isinstance(side, Self) for side in sides):
+                    fields += [at for at, field in enumerate(effect.trigger.parameters) if field in sides]
+    return list(dict.fromkeys(fields))
+
+
 def _join_with_receiver(protocol: Protocol, grant: Fact, send: Effect, place: int) -> list[Fact]:
     """Join a grant with its receiver, on the fields that the receiver matches, while a timer of that round runs."""
     processes = (fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET) if fact.form is Form.PROCESS)
@@ -192,7 +221,8 @@ def _join_with_receiver(protocol: Protocol, grant: Fact, send: Effect, place: in
         for at, variable in list_matched_fields(protocol, grant.declared_name)
         if grant.bound[2 + at] in grant.columns and variable in variables
     ]
-    ties = ((1, 0), *((at, variables[variable]) for at, variable in matched))
+    named = (grant.columns.index(grant.bound[2 + at]) for at in _list_holder_fields(protocol, grant.declared_name))
+    ties = ((1, 0), *((at, 0) for at in named), *((at, variables[variable]) for at, variable in matched))
     others = [column for at, column in enumerate(receiver.columns) if all(at != tied for _, tied in ties)]
     joined = replace(grant, columns=(*grant.columns, *others), request=receiver, ties=ties)
     identifiers = {variable for _, variable in matched}

@@ -35,7 +35,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LI
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
 from oneleader.modelcheck.proof.inference.relational.lease_backers import iter_backer_lemmas
-from oneleader.modelcheck.proof.inference.relational.lease_lemmas import iter_delay_lemmas, iter_transfer_lemmas
+from oneleader.modelcheck.proof.inference.relational.lease_lemmas import iter_delay_lemmas, iter_succession_lemmas
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_grants, list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.long_walks import sample_branching_walks, sample_long_walks
 from oneleader.modelcheck.proof.inference.relational.minimal_clauses import MinimalClauses
@@ -290,7 +290,7 @@ def _generate_lemmas(
         inclusions = list(find_inclusions(protocol, tables, keeps_modes=effort is ROUND_EFFORT))
         unchecked = [*(iter_backer_lemmas if list_timer_pairs(protocol) else iter_round_lemmas)(protocol)]
         unchecked += [
-            *iter_transfer_lemmas(protocol),
+            *iter_succession_lemmas(protocol),
             *iter_deadline_lemmas(protocol),
             *iter_quorum_lemmas(protocol, inclusions),
             *iter_request_lemmas(protocol),

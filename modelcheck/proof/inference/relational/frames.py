@@ -16,7 +16,11 @@ import numpy as np
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions
 from oneleader.modelcheck.proof.inference.relational.data_flow import is_ghost
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_request_joins
+from oneleader.modelcheck.proof.inference.relational.derived_facts import (
+    is_release,
+    list_all_fact_types,
+    list_request_joins,
+)
 from oneleader.modelcheck.proof.inference.relational.fact import (
     CLOCK,
     NARROW,
@@ -214,7 +218,7 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
             joins.append(0)
         if (
             first_fact.form is Form.MESSAGE
-            and second_fact.form is Form.PROCESS
+            and (second_fact.form is Form.PROCESS or _may_release(protocol, first_fact, second_fact))
             and first_fact.bound[1].type == second_fact.bound[0].type
         ):
             joins.append(1)
@@ -227,6 +231,11 @@ def build_frames(protocol: Protocol, *, has_rounds: bool = False) -> tuple[Frame
     if sum(literal.plain * len(frame.literals) ** 2 for frame in frames for literal in frame.literals) > MAX_CLAUSES:
         raise UnprovableError("this many variables and message fields")
     return tuple(frame for frame in frames if frame.literals)
+
+
+def _may_release(protocol: Protocol, message: Fact, members: Fact) -> bool:
+    """Return whether a message may end the promise of one of the backers of a lease."""
+    return message.is_current_grant and is_ghost(members.declared_name) and is_release(protocol, message.declared_name)
 
 
 def _may_be_rivals(first: Fact, second: Fact) -> bool:

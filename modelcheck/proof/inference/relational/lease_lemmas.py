@@ -1,4 +1,7 @@
-"""Generate the candidate lemmas for a lease that relies on the message `delay`, or that a transfer may override."""
+"""Generate the candidate lemmas for leases that do not rest on the promises of a quorum alone.
+
+Such a lease relies on the message `delay`, may be overridden by a transfer, or is waited out by the next leader.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     list_fact_types,
     list_mode_values,
 )
-from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType
+from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, list_grants, list_timer_pairs
 from oneleader.modelcheck.proof.inference.relational.lease_transfer import (
     list_superseded_conditions,
     list_transfer_messages,
@@ -28,7 +31,7 @@ from oneleader.modelcheck.proof.inference.relational.lease_transfer import (
 from oneleader.modelcheck.proof.inference.relational.lemmas import UNBOUND_IDENTITY, Lemma, make_universal_implication
 from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import NOT_ARMED
-from oneleader.spec.protocol import Protocol
+from oneleader.spec.protocol import Protocol, TimerClock
 from oneleader.spec.traversal import find_nodes, find_reads, substitute_part, substitute_self
 from oneleader.spec.types import NAT, NumberType
 
@@ -43,14 +46,15 @@ def iter_delay_lemmas(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> Itera
         yield Lemma(substitute_part(bound, read, clock), f"{name} arrives in time", role, is_assumed=True)
 
 
-def iter_transfer_lemmas(protocol: Protocol) -> Iterator[Lemma]:
-    """Yield lemmas stating that a forced election follows a transfer, and that a superseded leader gets no lease."""
+def iter_succession_lemmas(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield lemmas stating that a forced election follows a transfer, and that a replaced leader gets no lease."""
+    leader = protocol.leader
+    if leader is None or not isinstance(leader.token, ir.Read):
+        return
     for transfer in list_fact_types(protocol, 1):
         if transfer.form is Form.MESSAGE and transfer.declared_name in list_transfer_messages(protocol):
             yield from _iter_forced_lemmas(protocol, transfer)
-    for owner in (fact for fact in list_fact_types(protocol) if fact.form is Form.PROCESS):
-        for is_superseded in list_superseded_conditions(protocol, owner.bound[0]):
-            yield from _iter_superseded_lemmas(protocol, owner, is_superseded)
+    yield from _Succession(protocol, leader).iter_lemmas()
 
 
 def _iter_forced_lemmas(protocol: Protocol, transfer: Fact) -> Iterator[Lemma]:
@@ -72,42 +76,94 @@ def _list_numbers(fact: Fact) -> list[ir.Expression]:
     return [column for column in fact.columns if comparison_sort(column.type) == WIDE]
 
 
-def _iter_superseded_lemmas(protocol: Protocol, owner: Fact, is_superseded: ir.Expression) -> Iterator[Lemma]:
-    """Yield lemmas stating that a quorum has left a superseded process behind, without granting its current round."""
-    assert protocol.leader is not None
-    holder, member = owner.bound[0], ir.Local(UNBOUND_IDENTITY, "m", owner.bound[0].type)
-    domain = everyone(member)
-    is_ahead = ir.Compare(ir.Comparison.GREATER, *(substitute_self(protocol.leader.token, p) for p in (member, holder)))
-    tests = list_quorum_tests(protocol, (protocol.routines, protocol.properties))
+class _Succession:
+    """The lemmas about a holder that another leader has replaced, although the holder does not know it yet."""
 
-    def iter_lemmas(modes: list[ir.Expression], conditions: list[ir.Expression], role: str) -> Iterator[Lemma]:
-        members = ir.Comprehension(member, domain, conjoin_expressions([is_ahead, *conditions]), domain.type)
+    def __init__(self, protocol: Protocol, leader: ir.Leader) -> None:
+        self._protocol, self._token = protocol, leader.token
+        name = f"{Form.PROCESS.value}/{leader.kind}"
+        self._holder, self._successor = (
+            next(fact for fact in list_fact_types(protocol, place) if fact.name == name) for place in (0, 2)
+        )
+        self._member = ir.Local(UNBOUND_IDENTITY, "m", self._holder.bound[0].type)
+        self._waits = [
+            pair
+            for pair in list_timer_pairs(protocol)
+            if pair.promise.kind == pair.lease.kind == leader.kind and not list_grants(protocol, pair.promise)
+        ]
+        """The pairs in which a new leader may wait until the lease of its predecessor has expired."""
+
+    def iter_lemmas(self) -> Iterator[Lemma]:
+        holder, successor = self._holder, self._successor
+        superseded = list_superseded_conditions(self._protocol, holder.bound[0])
+        is_ahead = self._is_ahead(self._member)
+        if not superseded and not self._waits:
+            return
+        (led,) = (fact for fact in list_fact_types(self._protocol) if fact.form is Form.LED)
+        reached = ir.Compare(ir.Comparison.GREATER_EQUAL, substitute_self(self._token, self._member), led.bound[1])
+        yield from self._iter_quorum_lemmas([led], [], [reached], "token is reached", "a quorum has reached each token")
+        role = "a quorum is ahead of a replaced leader, and has not answered its current round"
+        for mode, is_silent in self._iter_rounds():
+            signs = [([holder], [sign]) for sign in superseded]
+            signs += [
+                ([holder, successor], [self._is_ahead(successor.bound[0]), *sign]) for sign in self._iter_waited(mode)
+            ]
+            for facts, sign in signs:
+                yield from self._iter_quorum_lemmas(facts, [mode, *sign], [is_ahead, *is_silent], "round is lost", role)
+
+    def _is_ahead(self, process: ir.Local) -> ir.Expression:
+        tokens = (substitute_self(self._token, item) for item in (process, self._holder.bound[0]))
+        return ir.Compare(ir.Comparison.GREATER, *tokens)
+
+    def _iter_waited(self, mode: ir.Expression) -> Iterator[list[ir.Expression]]:
+        """Yield the conditions that a successor began to wait before the holder's round began, or has finished."""
+        successor = self._successor
+        for pair in self._waits:
+            waiting, running = _read_clock(successor, pair.promise), _read_clock(self._holder, pair.lease)
+            if not isinstance(mode, ir.IsArmed) or mode.timer == pair.lease.timer:
+                yield [ir.Compare(ir.Comparison.GREATER, waiting, running)]
+        for promise in dict.fromkeys(pair.promise for pair in self._waits):
+            has_expired = ir.Not(ir.IsArmed(successor.bound[0], promise.timer))
+            for column in (column for column in successor.columns if isinstance(column, ir.Read)):
+                yield from ([has_value(column, value), has_expired] for value in list_mode_values(column))
+
+    def _iter_rounds(self) -> Iterator[tuple[ir.Expression, list[ir.Expression]]]:
+        """Yield a condition that the holder collects grants, with the conditions that a process has given it none."""
+        protocol, holder, member = self._protocol, self._holder.bound[0], self._member
+        for grant in list_all_fact_types(protocol, 1):
+            if grant.form is not Form.MESSAGE or grant.request is None or not grant.is_current_grant:
+                continue
+            if not grant.bound[0].type == grant.bound[1].type == holder.type:
+                continue
+            superseded = list_superseded_conditions(protocol, grant.request.bound[0])
+            flags = tuple(flag for flag in grant.flags if grant.columns[flag[0]] not in superseded)
+            link = conjoin_expressions([equality(grant.bound[0], member), equality(grant.bound[1], holder)])
+            is_not_sent = replace(grant, flags=flags).quantified(ir.Quantifier.FORALL, ir.Not(link))
+            for name, mode in product(list_collecting_sets(protocol, grant.declared_name), self._list_modes(grant)):
+                is_counted = ir.Member(member, ir.Read(holder, name, everyone(member).type))
+                yield mode, [ir.Not(is_counted), is_not_sent]
+
+    def _list_modes(self, grant: Fact) -> list[ir.Expression]:
+        """Return that the timer of a round runs, or else the flags and roles that are tested before a grant counts."""
+        protocol, name = self._protocol, grant.declared_name
+        timers = (column for at, _ in grant.flags if isinstance(column := grant.columns[at], ir.IsArmed))
+        if running := [replace(column, process=self._holder.bound[0]) for column in timers]:
+            return [*running]
+        tests = tuple(item.tests for item in list_effects(protocol) if item.trigger and item.trigger.message == name)
+        tested = {variable for _, variable in find_reads(protocol, tests)}
+        columns = (item for item in self._holder.columns if isinstance(item, ir.Read) and item.variable in tested)
+        return [has_value(column, value) for column in columns for value in list_mode_values(column)]
+
+    def _iter_quorum_lemmas(
+        self, facts: list[Fact], premises: list[ir.Expression], conditions: list[ir.Expression], name: str, role: str
+    ) -> Iterator[Lemma]:
+        domain = everyone(self._member)
+        members = ir.Comprehension(self._member, domain, conjoin_expressions(conditions), domain.type)
+        tests = list_quorum_tests(self._protocol, (self._protocol.routines, self._protocol.properties))
         applicable = (test for test in tests if test.arguments[0].type == domain.type)
         for is_quorum in dict.fromkeys(replace(test, arguments=(members,)) for test in applicable):
-            expression = make_universal_implication([owner], [*modes, is_superseded], is_quorum)
-            yield Lemma(expression, "round is lost" if conditions else "leader is superseded", role)
-
-    yield from iter_lemmas([], [], "a quorum is ahead of a superseded process")
-    for grant in list_all_fact_types(protocol, 1):
-        if grant.form is not Form.MESSAGE or grant.request is None or not grant.is_current_grant:
-            continue
-        overridden = list_superseded_conditions(protocol, grant.request.bound[0])
-        current = replace(grant, flags=tuple(flag for flag in grant.flags if grant.columns[flag[0]] not in overridden))
-        link = conjoin_expressions([equality(grant.bound[0], member), equality(grant.bound[1], holder)])
-        for name in list_collecting_sets(protocol, grant.declared_name) if overridden else ():
-            is_counted = ir.Member(member, ir.Read(holder, name, domain.type))
-            is_silent = [ir.Not(is_counted), current.quantified(ir.Quantifier.FORALL, ir.Not(link))]
-            role = f"a quorum is ahead of a superseded process, and has sent it no current {grant.declared_name}"
-            for mode in _list_waiting_modes(protocol, owner, grant):
-                yield from iter_lemmas([mode], is_silent, role)
+            yield Lemma(make_universal_implication(facts, premises, is_quorum), name, role)
 
 
-def _list_waiting_modes(protocol: Protocol, owner: Fact, grant: Fact) -> list[ir.Expression]:
-    """Return that the timer of a round runs, or else the flags and roles that are tested before a grant is counted."""
-    timers = (column for at, _ in grant.flags if isinstance(column := grant.columns[at], ir.IsArmed))
-    if running := [replace(column, process=owner.bound[0]) for column in timers]:
-        return [*running]
-    effects = (item for item in list_effects(protocol) if item.trigger and item.trigger.message == grant.declared_name)
-    tested = {name for _, name in find_reads(protocol, tuple(item.tests for item in effects))}
-    columns = (column for column in owner.columns if isinstance(column, ir.Read) and column.variable in tested)
-    return [has_value(column, value) for column in columns for value in list_mode_values(column)]
+def _read_clock(process: Fact, clock: TimerClock) -> ir.Read:
+    return next(item for item in process.columns if isinstance(item, ir.Read) and item.variable == clock.variable)

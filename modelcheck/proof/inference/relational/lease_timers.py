@@ -34,9 +34,15 @@ class TimerPair:
 
 
 @lru_cache(maxsize=16)
-def list_timer_pairs(protocol: Protocol) -> tuple[TimerPair, ...]:
-    """Return the pairs of timers of a protocol with clock variables. The result is empty for any other protocol."""
-    clocks = [clock for clock in protocol.clocks.timers if _is_comparable(protocol, clock)] if protocol.clocks else []
+def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tuple[TimerPair, ...]:
+    """Return the pairs of timers of a protocol with clock variables. The result is empty for any other protocol.
+
+    The clocks of a process that may pause cannot be compared, so they are left out unless the caller `ignores_pauses`.
+    """
+    if protocol.clocks is None:
+        return ()
+    paused = () if ignores_pauses else [pause.kind for pause in protocol.clocks.pauses]
+    clocks = [clock for clock in protocol.clocks.timers if clock.kind not in paused and _is_bounded(protocol, clock)]
     pairs = [
         TimerPair(promise, lease, _list_offsets(protocol, promise, lease, clocks))
         for promise, lease in permutations(clocks, 2)
@@ -91,13 +97,13 @@ def _is_watching(protocol: Protocol, clock: TimerClock) -> bool:
     return resets(protocol, tuple(receivers), clock) and not _list_sources(protocol, clock.kind, clock.timer)
 
 
-def _is_comparable(protocol: Protocol, clock: TimerClock) -> bool:
-    """Return whether the language lets a property compare a clock with another, which requires it to be bounded."""
+def _is_bounded(protocol: Protocol, clock: TimerClock) -> bool:
+    """Return whether a clock is bounded unless its process pauses, so that a property may compare it with another."""
     assert protocol.clocks is not None
     free = protocol.clocks.timing.free
     sources = _list_sources(protocol, clock.kind, clock.timer)
     is_unbounded = any(source in free or _list_sources(protocol, clock.kind, source) for source in sources)
-    return clock.timer not in free and protocol.clocks.pause(clock.kind) is None and not is_unbounded
+    return clock.timer not in free and not is_unbounded
 
 
 def _list_sources(protocol: Protocol, kind: str, timer: str) -> list[str]:
