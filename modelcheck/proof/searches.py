@@ -10,19 +10,21 @@ from __future__ import annotations
 import math
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, list_restricted_groups, make_setting
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
+from oneleader.modelcheck.proof.inference.atom import make_sample
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, LARGER_SIZE
 from oneleader.modelcheck.proof.inference.pair_tokens import reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal
-from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, is_relational
+from oneleader.modelcheck.proof.inference.relational.frame_clauses import FrameClauses, find_violated, is_relational
 from oneleader.modelcheck.proof.inference.relational.lease_backers import add_backers
 from oneleader.modelcheck.proof.inference.relational.lease_timers import list_timer_pairs
+from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
@@ -40,6 +42,8 @@ LONG_CLAUSE_SEARCH_SECONDS = 120.0
 """The time limit of a search with longer clauses."""
 PREFERRED_TIME_SHARE, FALLBACK_TIME_SHARE = 0.8, 0.5
 """The fraction of the remaining time that a search gets, if it is the most promising one and if it is not."""
+HASTY_SAMPLES = 2000
+"""The number of states in which to look for a violation if promises expire early."""
 MAX_REPAIRS = 4
 """The most times that an invariant is repaired after it has failed at a larger size."""
 
@@ -85,6 +89,8 @@ class Search:
         """
         protocol = _drop_delay(declare_majorities(attempts.protocol))
         without = self.assumptions.without
+        if self.effort is not None and _relies_on_lease(protocol, attempts.assumptions):
+            return
         seconds = run.seconds_left * self.time_share
         # Proving what the search has found may take the rest of the time.
         search_run = run.within(min(seconds, LONG_CLAUSE_SEARCH_SECONDS) if self.is_slow else seconds)
@@ -101,6 +107,9 @@ class Search:
             settings = {size: replace(item, protocol=recorded) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
         invariant = search.find_invariant()
+        if search.violated is not None:
+            limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"
+            attempts.report_limit(f"{limit}, and {search.violated} does not hold there", run)
         if invariant is None and self == Search(attempts.assumptions):
             attempts.explain_failure = lambda: replace(
                 phrase_invariant(protocol, search.find_partial_invariant(), without), needs=None
@@ -170,6 +179,21 @@ def _drop_delay(protocol: Protocol) -> Protocol:
 def _has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
     """Return whether a spec has timers that clauses can compare."""
     return protocol.timed and bool(list_timer_pairs(make_setting(protocol, FIRST_SIZE, assumptions).protocol))
+
+
+@lru_cache(maxsize=4)
+def _relies_on_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
+    """Return whether random runs violate a property once a promise may expire early, so that only frames help."""
+    setting = make_setting(protocol, FIRST_SIZE, assumptions)
+    clocks, promises = setting.protocol.clocks, {pair.promise for pair in list_timer_pairs(setting.protocol)}
+    if clocks is None or not promises:
+        return False
+    hasty = tuple(replace(clock, shortest=0) if clock in promises else clock for clock in clocks.timers)
+    setting = replace(setting, protocol=replace(setting.protocol, clocks=replace(clocks, timers=hasty)))
+    model = sample_initial_models(setting)[0]
+    samples = [make_sample(model, state) for state in sample_reachable_states(model, HASTY_SAMPLES)]
+    goals = (claim for claim in setting.protocol.properties if setting.is_goal(claim.name))
+    return find_violated(goals, samples) is not None
 
 
 def _choose_repair(proof: Proof, invariant: Invariant) -> tuple[int, frozenset[ProofGoal]] | None:

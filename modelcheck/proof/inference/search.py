@@ -93,10 +93,14 @@ class InvariantSearch:
         )
         self._stages: list[_Stage] = []
 
+    @property
+    def violated(self) -> str | None:
+        """A property that is false in a sampled state."""
+        return self._backward.source.violated
+
     def find_invariant(self) -> Invariant | None:
         """Return an invariant that is inductive in the small worlds, or None if some property could not be proved."""
-        if (violated := self._backward.source.violated) is not None:
-            self._run.report(f"{violated} does not hold if messages may be delayed, duplicated and reordered")
+        if self.violated is not None:
             return None
         return self._search(list(map(_Stage, self._backward.source.sizes)), drops_redundant=not self._is_consensus)
 

@@ -196,7 +196,7 @@ def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends
     protocol = load("delayed_lease", ("restart of client", "crash of client"))
     lines = []
     assert not prove(protocol, replace(PATIENT, sizes=(2,)), RunContext(report=lines.append)).proved
-    assert any(line.startswith("one_holder does not hold") for line in lines)
+    assert any(line.endswith("one_holder does not hold there") for line in lines)
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ last resort, because most of them hold only in the samples.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice, product
 
 from oneleader.modelcheck.base.run import DEFAULT_RUN, RunContext
@@ -48,7 +48,7 @@ from oneleader.modelcheck.proof.parallel import map_distributed
 from oneleader.modelcheck.semantics import model as semantics
 from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import MessageQuantification, PropertyKind, Protocol, Quantifier
+from oneleader.spec.protocol import MessageQuantification, Property, PropertyKind, Protocol, Quantifier
 from oneleader.spec.traversal import find_nodes
 
 MAX_CLAUSES_PER_FRAME = 4
@@ -129,7 +129,7 @@ class FrameClauses(ClauseSource):
         self._unjoined = Rank.LONG if is_watched else Rank.FAR
         self._samples = _sample_states(settings, self._effort, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
-        self.violated = _find_violated(protocol, samples) if protocol.timed else None
+        self.violated = find_violated(protocol.properties, samples) if protocol.timed else None
         tables = build_tables(protocol, samples)
         generated = _generate_lemmas(protocol, samples, tables, self._effort)
         generated += iter_delay_lemmas(protocol, settings[FIRST_SIZE].faults)
@@ -246,8 +246,9 @@ def _relates_collected(frame: Frame) -> bool:
     return is_collected and len(frame.facts) > 1 and all(fact.form is not Form.PROCESS for fact in frame.facts)
 
 
-def _find_violated(protocol: Protocol, samples: Sequence[Sample]) -> str | None:
-    for claim in (claim for claim in protocol.properties if claim.kind is PropertyKind.SAFETY):
+def find_violated(properties: Iterable[Property], samples: Sequence[Sample]) -> str | None:
+    """Return the name of the first safety property that is false in a sample."""
+    for claim in (claim for claim in properties if claim.kind is PropertyKind.SAFETY):
         condition = quantify_over_self(claim.expression, claim.about)
         if not all(evaluate(condition, sample.scope) for sample in samples):
             return claim.name
