@@ -7,6 +7,7 @@ the first strategy that has a result ends the work.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
@@ -21,6 +22,7 @@ from oneleader.modelcheck.proof.attempts import (
     Attempts,
     count_proved_sizes,
     list_restricted_groups,
+    list_unfinished_sizes,
     make_unattempted_proof,
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
@@ -28,6 +30,7 @@ from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
+from oneleader.modelcheck.proof.lease_advice import describe_lease_templates
 from oneleader.modelcheck.proof.recovery.extend import supports_recovery, try_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.result import Proof
@@ -44,7 +47,7 @@ from oneleader.modelcheck.proof.stored_invariants import (
 )
 from oneleader.modelcheck.proof.suggestions import suggest_clauses
 from oneleader.modelcheck.search.verdict import Verdict
-from oneleader.spec.protocol import Check, Protocol
+from oneleader.spec.protocol import Check, PropertyKind, Protocol
 
 Conclusion = tuple[Proof, ProofFailure | None]
 """A proof, which may be incomplete, and a counterexample or other reason why it is."""
@@ -288,6 +291,7 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
         own_clauses.recover_from_timeout,
         applies=lambda _: time.monotonic() > options.search_deadline,
     )
+    yield Strategy("no invariant was found for the lease", _try_smallest_size, _is_lease_without_clauses)
     yield Strategy(
         "no invariant was found; continuing with the spec's own clauses",
         lambda _, run: attempts.own or own_clauses.prove_with_own_clauses(attempts, run),
@@ -310,6 +314,23 @@ def _try_partial_invariant(attempts: Attempts, run: RunContext) -> Proof | Reaso
     assert attempts.explain_failure is not None
     attempts.prove(attempts.explain_failure(), attempts.assumptions, run)
     return attempts.best or Reason.INCONCLUSIVE
+
+
+def _is_lease_without_clauses(attempts: Attempts) -> bool:
+    has_clauses = attempts.best is not None or own_clauses.has_own_invariant(attempts)
+    return not has_clauses and searches.has_lease(attempts.protocol, attempts.assumptions)
+
+
+def _try_smallest_size(attempts: Attempts, run: RunContext) -> Proof | Reason:
+    """Show which properties are not inductive by themselves. Larger sizes would take long, and show the same."""
+    options = attempts.options
+    smallest = min(options.sizes, key=lambda size: size or math.inf)
+    trial = own_clauses.prove_with_own_clauses(replace(attempts, options=replace(options, sizes=(smallest,))), run)
+    if all(result.answer != "sat" for result in trial.sizes[0].answers):
+        return trial if len(options.sizes) == 1 else Reason.INCONCLUSIVE
+    sizes = list_unfinished_sizes(attempts.protocol, options, attempts.assumptions)
+    untried = (replace(size, refused="not tried, because no invariant was found") for size in sizes)
+    return replace(trial, sizes=tuple(trial.sizes[0] if size.size == smallest else size for size in untried))
 
 
 def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None) -> Proof:
@@ -385,7 +406,19 @@ EXPLANATIONS: tuple[Strategy[FailedProof, ProofFailure], ...] = (
 )
 
 
+def _after_a_brief_search(failed: FailedProof) -> float:
+    return min(failed.deadline, time.monotonic() + counterexamples.PREFLIGHT_CHECK_SECONDS)
+
+
+LEASE_EXPLANATIONS = (EXPLANATIONS[0], *(replace(item, deadline=_after_a_brief_search) for item in EXPLANATIONS[1:-1]))
+"""For a lease that has no invariant yet. Searches with clocks rarely finish, and its templates say more than a
+counterexample to induction.
+"""
+
+
 def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = DEFAULT_RUN) -> ProofFailure | None:
     """Return the best explanation for a failed proof that is found within the time limit."""
-    failure = run_strategies(EXPLANATIONS, FailedProof(proof, options), run)
+    is_bare = all(claim.kind is not PropertyKind.INVARIANT for claim in proof.protocol.properties)
+    has_templates = options.search and is_bare and any(describe_lease_templates(proof))
+    failure = run_strategies(LEASE_EXPLANATIONS if has_templates else EXPLANATIONS, FailedProof(proof, options), run)
     return None if isinstance(failure, Reason) else failure

@@ -161,7 +161,7 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
         frames = replace(frames, assumptions=assumptions, is_for_any_network=True)
     if protocol.timing is not None and protocol.timing.delay is not None:
         return [frames]
-    if _has_lease(protocol, assumptions):
+    if has_lease(protocol, assumptions):
         return [frames] if network.is_growing_set else [replace(frames, time_share=PREFERRED_TIME_SHARE), *short]
     if frames.is_for_any_network and not protocol.timed:
         return [*short, *longer]
@@ -176,7 +176,7 @@ def _drop_delay(protocol: Protocol) -> Protocol:
     return protocol if protocol.timing is None else replace(protocol, timing=replace(protocol.timing, delay=None))
 
 
-def _has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
+def has_lease(protocol: Protocol, assumptions: Assumptions) -> bool:
     """Return whether a spec has timers that clauses can compare."""
     return protocol.timed and bool(list_timer_pairs(make_setting(protocol, FIRST_SIZE, assumptions).protocol))
 

@@ -200,6 +200,17 @@ def test_search_stops_at_once_if_a_lease_relies_on_a_delay_that_a_crash_suspends
 
 
 @pytest.mark.slow
+def test_lease_that_relies_on_the_order_of_messages_gets_one_search_and_one_size():
+    protocol = api.load(Path(__file__).parents[3] / "bench" / "elections" / "phxpaxos_master.elect")
+    lines = []
+    proof = prove(protocol, replace(PATIENT, sizes=(3, 4, None)), RunContext(report=lines.append))
+    assert sum(line.startswith("sampled") for line in lines) == 1
+    assert [bool(size.answers) for size in proof.sizes] == [True, False, False]
+    assert "one_master_at_a_time" in proof.unproved
+    assert len(proof.search_limits) == 1
+
+
+@pytest.mark.slow
 def test_lease_that_counts_its_grants_is_proved():
     protocol = load(
         "quorum_lease",
