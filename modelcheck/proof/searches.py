@@ -107,7 +107,7 @@ class Search:
             settings = {size: replace(item, protocol=recorded) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
         invariant = search.find_invariant()
-        if search.violated is not None:
+        if invariant is None and search.violated is not None:
             limit = "the search compares timers only on a network that may delay, duplicate and reorder messages"
             attempts.report_limit(f"{limit}, and {search.violated} does not hold there", run)
         if invariant is None and self == Search(attempts.assumptions):
