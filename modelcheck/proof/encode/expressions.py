@@ -244,7 +244,7 @@ def _encode_arithmetic(expression: ir.Arithmetic, scope: Scope) -> logic.Term:
         return result
     if is_abstract_order and expression.operator is ir.Operator.PLUS:
         raise UnprovableError("a sum of two non-constant numbers", expression.span)
-    if is_abstract_order:
+    if is_abstract_order and not (expression.operator is ir.Operator.MINUS and literals[1] and right.value >= 0):
         raise UnprovableError(f"`{expression.operator.value}` on numbers", expression.span)
     return logic.arithmetic(expression.operator.value, left, right)
 

@@ -1,10 +1,10 @@
-"""Manipulate the linear terms of the propositional encoding: `factor * unknown + offset`."""
+"""Manipulate linear terms of the form `factor * unknown + offset`."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 
-from oneleader.modelcheck.proof.encode.logic import Term, arithmetic, number
+from oneleader.modelcheck.proof.encode.logic import Term, arithmetic, choice, number
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 
 
@@ -35,6 +35,47 @@ def _is_unknown(term: Term) -> bool:
         return True
     parts = term.arguments[1:] if term.operator == "ite" else term.arguments
     return any(_is_unknown(part) for part in parts)
+
+
+def has_difference(term: Term) -> bool:
+    """Return whether a number may be the result of a subtraction."""
+    return any(part.operator == "-" for part in _iter_cases(term, set()))
+
+
+def _iter_cases(term: Term, seen: set[Term]) -> Iterator[Term]:
+    if term not in seen:
+        seen.add(term)
+        yield term
+        for part in {"ite": term.arguments[1:], "+": term.arguments}.get(term.operator, ()):
+            yield from _iter_cases(part, seen)
+
+
+def compare_without_differences(
+    compare: Callable[[Term, Term], Term], left: Term, right: Term, offset: int = 0
+) -> Term:
+    """Compare `left + offset` with `right`, adding each subtracted constant to the other side.
+
+    A total order with a least element cannot represent a difference, which may be negative.
+
+    Raises:
+        UnprovableError: A difference has another form.
+    """
+    if not has_difference(left) and not has_difference(right):
+        return compare(
+            arithmetic("+", left, number(max(offset, 0), left.sort)),
+            arithmetic("+", right, number(max(-offset, 0), right.sort)),
+        )
+    if not has_difference(left):
+        return compare_without_differences(lambda first, second: compare(second, first), right, left, -offset)
+    if left.operator == "ite":
+        condition, *cases = left.arguments
+        yes, no = (compare_without_differences(compare, case, right, offset) for case in cases)
+        return choice(condition, yes, no)
+    base, constant = left.arguments
+    if constant.operator != "number":
+        raise UnprovableError("subtracting a variable, for any number of processes")
+    shift = constant.value if left.operator == "+" else -constant.value
+    return compare_without_differences(compare, base, right, offset + shift)
 
 
 def find_ballot_owner(ballot: tuple[Term | None, int], everyone: tuple[Term, ...]) -> Term | None:

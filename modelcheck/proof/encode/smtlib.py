@@ -11,8 +11,9 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
-from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term
+from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term, at_most, equal
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
+from oneleader.modelcheck.proof.encode.numbers import compare_without_differences, has_difference
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
 from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of
 
@@ -98,6 +99,11 @@ class Printer:
                 return [part.operator, binders, convert(body)]
             case "<=" | "+" | "-" | "*" if part.arguments[0].sort == INTEGER:
                 return [part.operator, *map(convert, part.arguments)]
+            case "<=" | "=" if (
+                self.abstract and part.arguments[0].sort == NUMBER and any(map(has_difference, part.arguments))
+            ):
+                left, right = part.arguments
+                return convert(compare_without_differences(at_most if part.operator == "<=" else equal, left, right))
             case "<=" if self.abstract:
                 return [f"{part.arguments[0].sort}/at-most", *map(convert, part.arguments)]
             case "+" if self.abstract and part.arguments[1].operator == "number" and part.arguments[1].value > 0:
