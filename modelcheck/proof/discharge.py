@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterable, Mapping
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.any_size_retry import find_refuted_goals, retry_any_size
-from oneleader.modelcheck.proof.encode.alternation import only_denies_quorums
-from oneleader.modelcheck.proof.encode.obligations import AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal, Uses
+from oneleader.modelcheck.proof.encode.alternation import has_quorum_alternation, only_denies_quorums
+from oneleader.modelcheck.proof.encode.obligations import AT_GOAL_SUFFIX, AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, Goal, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.scope import describe_sizes
 from oneleader.modelcheck.proof.size_problem import (
@@ -109,7 +109,9 @@ def discharge(
 def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
     """Choose each goal's hypotheses: all background assumptions, and the clauses that inference needed.
 
-    Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated.
+    Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated. Any other
+    clause about quorums is assumed in its own proof only at the instance that is being proved, because the solver must
+    intersect the quorums of all instances.
     """
     uses: UsedHypotheses = {}
     leader = size.setting.protocol.leader
@@ -121,15 +123,17 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
             for hypothesis in obligation.hypotheses
             if only_denies_quorums(hypothesis.formula) or _is_wide(hypothesis)
         }
+        claiming = {item.name for item in obligation.hypotheses if has_quorum_alternation(item.formula)} - full
         uses[obligation.name] = {}
         for goal in obligation.goals:
             named = (
                 *needs.get((obligation.unit.name if obligation.unit is not None else "", goal.name), ()),
                 goal.name,
             )
-            clause_names = (
-                name + EVERYWHERE_SUFFIX * (name in full) for name in dict.fromkeys(named) if name in size.clauses
-            )
+            suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
+            if size.setting.any_number and goal.name in claiming and not is_literal:
+                suffixes[goal.name] = AT_GOAL_SUFFIX
+            clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
             at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)
             uses[obligation.name][goal.name] = (*background, *clause_names, *at_token)
     return uses

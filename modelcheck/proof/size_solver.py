@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from concurrent.futures import Future
 
 from oneleader.modelcheck.proof.encode.obligations import (
+    AT_GOAL_SUFFIX,
     AT_TOKEN_SUFFIX,
     CORE_NAME_PREFIX,
     EVERYWHERE_SUFFIX,
@@ -89,7 +90,12 @@ def _repair_guide(
     retries = []
     for obligation, result in zip(size.obligations, answers[len(size.quorums) :], strict=True):
         for goal in (goal for goal in result.open if (obligation.name, goal) not in open_goals):
-            names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in uses[obligation.name][goal])
+            plain = tuple(name.removesuffix(AT_GOAL_SUFFIX) for name in uses[obligation.name][goal])
+            if plain != uses[obligation.name][goal]:
+                uses[obligation.name][goal] = plain
+                if is_proved_from(briefly, size, obligation, goal, plain):
+                    continue
+            names = dict.fromkeys(name.removesuffix(EVERYWHERE_SUFFIX) for name in plain)
             whole = tuple(name + EVERYWHERE_SUFFIX * (name in size.clauses) for name in names)
             if is_proved_from(briefly, size, obligation, goal, whole):
                 uses[obligation.name][goal] = whole

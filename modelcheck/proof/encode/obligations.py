@@ -293,13 +293,16 @@ def _render_goal_query(
     lines = [f"\n{format_comment(f'goal: {goal.name}: {goal.text}')}{BEGIN}\n"]
     lines += [f"(declare-const {term.name} {format_sort(setting, term.sort)})\n" for term in negated.constants]
     names = []
-    used_hypotheses = {name.removesuffix(end) for name in uses or () for end in (AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX)}
+    suffixes = AT_TOKEN_SUFFIX, EVERYWHERE_SUFFIX, AT_GOAL_SUFFIX
+    used_hypotheses = {name.removesuffix(end) for name in uses or () for end in suffixes}
     for hypothesis in obligation.hypotheses:
         if uses is not None and hypothesis.name not in used_hypotheses:
             continue
         instantiations = _choose_instantiations(setting, obligation, hypothesis, negated.constants)
         if uses is not None and hypothesis.name + EVERYWHERE_SUFFIX in uses:
             instantiations = iter([(hypothesis.name + EVERYWHERE_SUFFIX, None)])
+        elif uses is not None and hypothesis.name + AT_GOAL_SUFFIX in uses:
+            instantiations = iter([(hypothesis.name + AT_GOAL_SUFFIX, _match_constants(hypothesis, negated.constants))])
         for name, terms in instantiations:
             if uses is not None and name not in uses:
                 continue
@@ -322,6 +325,8 @@ AT_TOKEN_SUFFIX = "/at-token"
 """The name suffix of a hypothesis that is instantiated at the leaders' literal fencing token."""
 EVERYWHERE_SUFFIX = "/everywhere"
 """The name suffix of a hypothesis that keeps its quantifiers, where its plain name would mean a few instances."""
+AT_GOAL_SUFFIX = "/at-goal"
+"""The name suffix of a hypothesis that is instantiated only at the Skolem constants of the goal, in their order."""
 
 
 @immutable
@@ -365,6 +370,12 @@ MAX_INSTANCE_TERMS = 100_000
 """A hypothesis keeps its quantifiers if its instances would have more terms than this, as with two messages."""
 Choices = list[tuple[logic.Term, ...]]
 """Tuples of terms to substitute for the variables of a universal formula."""
+
+
+def _match_constants(hypothesis: Goal, constants: tuple[logic.Term, ...]) -> Choices | None:
+    """Return `constants` as the only instance of a hypothesis, or None if they do not fit its variables."""
+    bound = hypothesis.formula.arguments[:-1] if hypothesis.formula.operator == "forall" else ()
+    return [constants] if bound and [term.sort for term in bound] == [term.sort for term in constants] else None
 
 
 def _choose_instantiations(
