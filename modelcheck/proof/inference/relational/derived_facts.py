@@ -61,14 +61,13 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     effects = list_effects(protocol)
     facts = list(list_fact_types(protocol, place))
     requests = {fact.declared_name: fact for fact in list_fact_types(protocol, place + REQUEST_PLACE_OFFSET)}
-    collected = list_collected_messages(protocol)
     derived: list[Fact] = []
     for fact in (fact for fact in facts if fact.form is Form.MESSAGE):
         tested = _list_tested_fields(protocol, fact, effects)
         for send in list_sends(protocol, fact.declared_name):
             for role in (role for fields in tested for role in _iter_roles(fact, send, fields)):
                 derived.append(role)
-                if fact.declared_name in collected and send.trigger is not None:
+                if send.trigger is not None and _may_be_collected(protocol, role):
                     joins = _join_with_request(role, requests[send.trigger.message], send)
                     derived += [joined for joined in joins if _adds_to_reply(protocol, joined)]
                 is_about_lease = _list_granted_leases(protocol, send) or is_release(protocol, fact.declared_name)
@@ -85,16 +84,26 @@ def list_request_joins(protocol: Protocol) -> list[Fact]:
 
 def list_collected_messages(protocol: Protocol) -> list[str]:
     """Return the messages whose senders some process collects, as a candidate collects votes."""
-    return list(
-        dict.fromkeys(
-            effect.trigger.message
-            for effect in list_effects(protocol)
-            if effect.trigger is not None and isinstance(effect.statement, Assign)
-            if isinstance(
-                protocol.kind(effect.handler.kind).variable(effect.statement.variable).type, SetType | MapType
-            )
-            if effect.trigger.sender in walk_nodes(effect.statement)
-        )
+    return list(dict.fromkeys(effect.trigger.message for effect in list_collections(protocol) if effect.trigger))
+
+
+def list_collections(protocol: Protocol) -> list[Effect]:
+    """Return the assignments that record the sender of a message in a set or a map."""
+    return [
+        effect
+        for effect in list_effects(protocol)
+        if effect.trigger is not None and isinstance(effect.statement, Assign)
+        if isinstance(protocol.kind(effect.handler.kind).variable(effect.statement.variable).type, SetType | MapType)
+        if effect.trigger.sender in walk_nodes(effect.statement)
+    ]
+
+
+def _may_be_collected(protocol: Protocol, role: Fact) -> bool:
+    """Return whether a role of a message has the flags under which some handler collects its sender."""
+    return any(
+        set(role.flags) >= set(_list_required_flags(role, effect))
+        for effect in list_collections(protocol)
+        if effect.trigger is not None and effect.trigger.message == role.declared_name
     )
 
 
@@ -287,14 +296,20 @@ def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:
         addressees.insert(0, 1)
     if not addressees or not echoed:
         return []
-    flags = tuple(
-        (request.columns.index(field), values[0])
-        for parameter, field in fields.items()
-        if len(values := _list_possible_values(parameter, send)) == 1
-    )
+    flags = _list_required_flags(request, send)
     ties = ((0, 1), (addressees[0], 0), *echoed)
     others = [column for at, column in enumerate(request.columns) if all(at != tied for _, tied in ties)]
     return [replace(reply, columns=(*reply.columns, *others), request=replace(request, flags=flags), ties=ties)]
+
+
+def _list_required_flags(message: Fact, effect: Effect) -> tuple[tuple[int, Constant], ...]:
+    """Return the flags that a message must have for its handler to reach an effect."""
+    assert effect.trigger is not None
+    return tuple(
+        (message.columns.index(field), values[0])
+        for parameter, field in zip(effect.trigger.parameters, message.bound[2:], strict=True)
+        if len(values := _list_possible_values(parameter, effect)) == 1
+    )
 
 
 def _list_possible_values(flag: Expression, effect: Effect) -> list[Constant]:

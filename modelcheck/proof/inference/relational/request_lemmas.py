@@ -1,4 +1,4 @@
-"""Generate candidate lemmas stating that an identifier names one request, where frames cannot express that."""
+"""Generate candidate lemmas stating that an identifier names one request."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_u
 from oneleader.modelcheck.proof.inference.relational.number_families import are_related
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import contains_node, list_free_locals, substitute_locals, substitute_self
+from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_self
 
 
 def iter_request_lemmas(protocol: Protocol) -> Iterator[Lemma]:
@@ -71,7 +71,7 @@ def _iter_key_lemmas(protocol: Protocol, joined: Fact) -> Iterator[Lemma]:
 
 
 def _iter_awaited_lemmas(protocol: Protocol, joined: Fact) -> Iterator[Lemma]:
-    """Yield that a request whose reply would be accepted carries the current numbers of its sender."""
+    """Yield that a request whose reply would be accepted has its flags and the current numbers of its sender."""
     request = _get_request(joined)
     sender = request.bound[0]
     owner = next(
@@ -83,21 +83,21 @@ def _iter_awaited_lemmas(protocol: Protocol, joined: Fact) -> Iterator[Lemma]:
     fields = [
         item for at, item in enumerate(request.columns) if at not in echoed and comparison_sort(item.type) == WIDE
     ]
-    for awaited, field, variable in product(_list_acceptance_tests(protocol, joined), fields, variables):
-        if comparison_sort(variable.type) == WIDE and are_related(protocol, (request, field), (owner, variable)):
-            for mode in ([], *modes):
-                expression = make_universal_implication([request], [*mode, *awaited], equality(field, variable))
-                role = f"the {request.declared_name} whose reply is awaited has its sender's {variable.variable}"
-                yield Lemma(
-                    substitute_locals(expression, {owner.bound[0]: sender}), f"awaited {request.declared_name}", role
-                )
+    assert joined.request is not None
+    flags = [has_value(request.columns[at], value) for at, value in joined.request.flags]
+    current = [
+        equality(field, variable)
+        for field, variable in product(fields, variables)
+        if comparison_sort(variable.type) == WIDE and are_related(protocol, (request, field), (owner, variable))
+    ]
+    name, role = f"awaited {request.declared_name}", f"the {request.declared_name} whose reply is awaited is up to date"
+    for awaited, mode, conclusion in product(_list_acceptance_tests(protocol, joined), ([], *modes), flags + current):
+        expression = make_universal_implication([request], [*mode, *awaited], conclusion)
+        yield Lemma(substitute_locals(expression, {owner.bound[0]: sender}), name, role)
 
 
 def _list_acceptance_tests(protocol: Protocol, joined: Fact) -> list[tuple[ir.Expression, ...]]:
-    """Return the ways in which a reply is matched, as conditions on its request.
-
-    A single comparison with a variable is omitted, because frames have it.
-    """
+    """Return the ways in which a reply is matched, as conditions on its request."""
     request = _get_request(joined)
     ways = []
     for effect in list_effects(protocol):
@@ -116,6 +116,6 @@ def _list_acceptance_tests(protocol: Protocol, joined: Fact) -> list[tuple[ir.Ex
                 if not echoed.keys().isdisjoint(list_free_locals(part))
                 and renaming.keys() >= set(list_free_locals(part))
             )
-            if len(tests) > 1 or contains_node(tests, ir.Entry):
+            if tests:
                 ways.append(substitute_self(substitute_locals(tests, renaming), request.bound[0]))
     return list(dict.fromkeys(ways))

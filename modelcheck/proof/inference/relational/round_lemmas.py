@@ -11,7 +11,7 @@ from itertools import combinations, product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects, list_quorum_tests
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_collected_messages, list_collections
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -34,7 +34,6 @@ from oneleader.spec.traversal import (
     substitute_locals,
     substitute_part,
     substitute_self,
-    walk_nodes,
 )
 from oneleader.spec.types import BOOL, BoolType, ProcessType, SetType
 
@@ -73,10 +72,9 @@ def _list_tallies(protocol: Protocol, reply: str, test: ir.Apply) -> list[Effect
     reads = find_reads(protocol, test)
     return [
         effect
-        for effect in list_effects(protocol)
+        for effect in list_collections(protocol)
         if effect.trigger is not None and effect.trigger.message == reply and isinstance(effect.statement, ir.Assign)
         if (effect.handler.kind, effect.statement.variable) in reads
-        if effect.trigger.sender in walk_nodes(effect.statement)
     ]
 
 
