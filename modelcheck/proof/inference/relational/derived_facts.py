@@ -34,6 +34,7 @@ from oneleader.spec.protocol import (
     Comparison,
     Constant,
     Expression,
+    Handler,
     IsArmed,
     Local,
     Not,
@@ -46,7 +47,7 @@ from oneleader.spec.protocol import (
     SetOperation,
     TimerClock,
 )
-from oneleader.spec.traversal import find_nodes, walk_nodes
+from oneleader.spec.traversal import find_nodes, substitute_part, walk_nodes
 from oneleader.spec.types import BOOL, BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10
@@ -67,8 +68,9 @@ def list_all_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
         for send in list_sends(protocol, fact.declared_name):
             for role in (role for fields in tested for role in _iter_roles(fact, send, fields)):
                 derived.append(role)
-                if send.trigger is not None and _may_be_collected(protocol, role):
-                    joins = _join_with_request(role, requests[send.trigger.message], send)
+                for answer in _trace_answer(protocol, send) if _may_be_collected(protocol, role) else ():
+                    assert answer.trigger is not None
+                    joins = _join_with_request(role, requests[answer.trigger.message], answer)
                     derived += [joined for joined in joins if _adds_to_reply(protocol, joined)]
                 is_about_lease = _list_granted_leases(protocol, send) or is_release(protocol, fact.declared_name)
                 if is_about_lease and len(role.flags) == _count_flags(fact, send, tested):
@@ -276,6 +278,26 @@ def list_collecting_sets(protocol: Protocol, message: str) -> list[str]:
     statements = (item.statement for item in list_effects(protocol) if item.trigger and item.trigger.message == message)
     growing = (item for item in statements if isinstance(item, Assign) and isinstance(item.value, SetOperation))
     return list(dict.fromkeys(item.variable for item in growing if not is_ghost(item.variable)))
+
+
+def _trace_answer(protocol: Protocol, send: Effect) -> list[Effect]:
+    """Return a send as an effect of each handler whose message it may answer.
+
+    If a process stores a request and replies in a later step, the stored values are replaced by the request's fields.
+    """
+    if send.trigger is not None and send.trigger.sender in walk_nodes(send.statement):
+        return [send]
+    deferred: dict[Handler, Effect] = {}
+    for store in list_effects(protocol):
+        statement, trigger = store.statement, store.trigger
+        if trigger is None or not isinstance(statement, Assign) or store.handler.kind != send.handler.kind:
+            continue
+        if statement.key is None and statement.value in (trigger.sender, *trigger.parameters):
+            answer = deferred.get(store.handler, replace(store, statement=send.statement))
+            for read in (read for read in find_nodes(send.statement, Read) if read.variable == statement.variable):
+                answer = replace(answer, statement=substitute_part(answer.statement, read, statement.value))
+            deferred[store.handler] = answer
+    return [item for item in deferred.values() if item.trigger and item.trigger.sender in walk_nodes(item.statement)]
 
 
 def _join_with_request(reply: Fact, request: Fact, send: Effect) -> list[Fact]:

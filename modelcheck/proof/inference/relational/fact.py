@@ -41,6 +41,7 @@ from oneleader.spec.types import (
     SetType,
     Type,
     Value,
+    is_number,
     kind_of,
 )
 
@@ -234,15 +235,21 @@ def comparison_sort(type_: Type) -> str | None:
 
 @lru_cache(maxsize=16)
 def _list_column_variables(protocol: Protocol, kind: str) -> tuple[tuple[int, str, Type], ...]:
-    """Return the index, name and type of each variable of a process that clauses may compare."""
+    """Return the index, name and type of each variable of a process that clauses may mention."""
     declared = protocol.kind(kind)
     hidden = hidden_variables(declared) if protocol.clocks is not None else ()
     clocks = {clock.variable: ClockType(NOT_ARMED, clock.top, clock) for clock in list_compared_clocks(protocol, kind)}
     return tuple(
         (at, variable.name, clocks.get(variable.name, variable.type))
         for at, variable in enumerate(declared.variables)
-        if variable.name in clocks or (variable.name not in hidden and comparison_sort(variable.type))
+        if variable.name in clocks or variable.name not in hidden
+        if variable.name in clocks or comparison_sort(variable.type) or _is_optional_number(variable.type)
     )
+
+
+def _is_optional_number(type_: Type) -> bool:
+    """Return whether a type is that of an optional number. These have no order, so a column only tells if it is set."""
+    return isinstance(type_, OptionType) and is_number(type_.of)
 
 
 @lru_cache(maxsize=16)
@@ -252,9 +259,14 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
     def bound(*named: tuple[str, Type]) -> tuple[ir.Local, ...]:
         return tuple(ir.Local(-3000 - 100 * place - at, name, of) for at, (name, of) in enumerate(named))
 
-    def iter_reads(process: ir.Local) -> Iterator[ir.Read]:
-        variables = _list_column_variables(protocol, kind_of(process.type))
-        return (ir.Read(process, name, type_) for _, name, type_ in variables)
+    def iter_reads(process: ir.Local) -> Iterator[ir.Expression]:
+        for _, name, type_ in _list_column_variables(protocol, kind_of(process.type)):
+            read = ir.Read(process, name, type_)
+            yield (
+                ir.Compare(ir.Comparison.DIFFERENT, read, ir.Constant(None, type_))
+                if _is_optional_number(type_)
+                else read
+            )
 
     facts = []
     for kind in protocol.kinds:
@@ -294,7 +306,10 @@ def encode_table_value(value: Value, type_: Type) -> int:
 
 
 def build_tables(protocol: Protocol, samples: Sequence[Sample]) -> Tables:
-    indices = {kind.name: [at for at, _, _ in _list_column_variables(protocol, kind.name)] for kind in protocol.kinds}
+    indices = {
+        kind.name: {at: _is_optional_number(type_) for at, _, type_ in _list_column_variables(protocol, kind.name)}
+        for kind in protocol.kinds
+    }
     tables = {}
     for fact in list_fact_types(protocol):
         types = [column.type for column in fact.columns]
@@ -308,10 +323,10 @@ def build_tables(protocol: Protocol, samples: Sequence[Sample]) -> Tables:
 
 
 def _iter_rows(
-    protocol: Protocol, indices: Mapping[str, Sequence[int]], fact: Fact, sample: Sample
+    protocol: Protocol, indices: Mapping[str, Mapping[int, bool]], fact: Fact, sample: Sample
 ) -> Iterator[Sequence[Value]]:
     def select_columns(kind: str, values: Sequence[Value]) -> list[Value]:
-        return [values[at] for at in indices[kind]]
+        return [values[at] is not None if is_optional else values[at] for at, is_optional in indices[kind].items()]
 
     match fact.form:
         case Form.PROCESS:

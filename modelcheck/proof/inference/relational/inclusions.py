@@ -34,7 +34,18 @@ from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_u
 from oneleader.modelcheck.proof.inference.relational.number_families import may_equal
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Assign, Broadcast, Constant, Entry, Expression, Protocol, Quantifier, Read, Send
+from oneleader.spec.protocol import (
+    Assign,
+    Broadcast,
+    Compare,
+    Constant,
+    Entry,
+    Expression,
+    Protocol,
+    Quantifier,
+    Read,
+    Send,
+)
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import OptionType, is_number
 
@@ -176,6 +187,8 @@ class _InclusionSearch:
         for at, column in enumerate(self.subject.columns):
             if isinstance(column, Entry) and is_number(column.type):
                 yield negate_condition(equality(column, Constant(0, column.type))), rows[:, at] != 0
+            elif isinstance(column, Compare) and self.subject.form is Form.MEMBER:  # An optional number is set.
+                yield column, rows[:, at] != 0
             elif isinstance(column, Entry) or (isinstance(column, Read) and column.variable in tested):
                 for constant in list_mode_values(column):
                     yield has_value(column, constant), rows[:, at] == encode_table_value(constant.value, column.type)

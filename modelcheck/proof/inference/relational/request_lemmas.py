@@ -7,8 +7,11 @@ from dataclasses import replace
 from itertools import product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, disjoin_expressions, equality
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_request_joins
+from oneleader.modelcheck.proof.inference.relational.derived_facts import (
+    list_collections,
+    list_request_joins,
+    list_sends,
+)
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -22,7 +25,8 @@ from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, make_u
 from oneleader.modelcheck.proof.inference.relational.number_families import are_related
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
-from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_self
+from oneleader.spec.traversal import list_free_locals, substitute_locals, substitute_self, walk_nodes
+from oneleader.spec.types import BOOL
 
 
 def iter_request_lemmas(protocol: Protocol) -> Iterator[Lemma]:
@@ -33,7 +37,7 @@ def iter_request_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         reply = next(fact for fact in list_fact_types(protocol) if fact.name == joined.name)
         by_reply.setdefault(replace(reply, flags=joined.flags), []).append(joined)
         lemmas += (*_iter_key_lemmas(protocol, joined), *_iter_awaited_lemmas(protocol, joined))
-    lemmas += (lemma for reply, joins in by_reply.items() for lemma in _iter_origin_lemmas(reply, joins))
+    lemmas += (lemma for reply, joins in by_reply.items() for lemma in _iter_origin_lemmas(protocol, reply, joins))
     yield from {lemma.expression: lemma for lemma in lemmas}.values()
 
 
@@ -42,14 +46,14 @@ def _get_request(joined: Fact) -> Fact:
     return replace(joined.request, flags=())
 
 
-def _iter_origin_lemmas(reply: Fact, joins: list[Fact]) -> Iterator[Lemma]:
-    """Yield that a reply answers one of several messages. If there is only one, this is an inclusion."""
+def _iter_origin_lemmas(protocol: Protocol, reply: Fact, joins: list[Fact]) -> Iterator[Lemma]:
+    """Yield that a reply answers one of its requests. An inclusion covers an immediate reply to a single one."""
     options: dict[ir.Expression, None] = {}
     for joined in joins:
         request = _get_request(joined)
         same = [equality(request.columns[other], reply.columns[own]) for own, other in joined.ties]
         options[request.quantified(ir.Quantifier.EXISTS, conjoin_expressions(same))] = None
-    if len(options) > 1:
+    if len(options) > 1 or any(send.trigger is None for send in list_sends(protocol, reply.declared_name)):
         expression = make_universal_implication([reply], [], disjoin_expressions(list(options)))
         yield Lemma(
             expression, f"{reply.declared_name} was requested", f"every {reply.declared_name} answers a request"
@@ -90,17 +94,19 @@ def _iter_awaited_lemmas(protocol: Protocol, joined: Fact) -> Iterator[Lemma]:
         for field, variable in product(fields, variables)
         if comparison_sort(variable.type) == WIDE and are_related(protocol, (request, field), (owner, variable))
     ]
+    conclusions = [ir.Constant(False, BOOL), *flags, *current]  # The first states that another message is awaited.
     name, role = f"awaited {request.declared_name}", f"the {request.declared_name} whose reply is awaited is up to date"
-    for awaited, mode, conclusion in product(_list_acceptance_tests(protocol, joined), ([], *modes), flags + current):
-        expression = make_universal_implication([request], [*mode, *awaited], conclusion)
+    for awaited, mode, conclusion in product(_list_acceptance_tests(protocol, joined), ([], *modes), conclusions):
+        premises = list(dict.fromkeys((*mode, *awaited)))
+        expression = make_universal_implication([request], premises, conclusion)
         yield Lemma(substitute_locals(expression, {owner.bound[0]: sender}), name, role)
 
 
 def _list_acceptance_tests(protocol: Protocol, joined: Fact) -> list[tuple[ir.Expression, ...]]:
-    """Return the ways in which a reply is matched, as conditions on its request."""
+    """Return the conditions under which a reply is collected, in terms of its request."""
     request = _get_request(joined)
     ways = []
-    for effect in list_effects(protocol):
+    for effect in list_collections(protocol):
         if effect.trigger is not None and effect.trigger.message == joined.declared_name:
             fields = dict(zip(joined.bound[2:], effect.trigger.parameters, strict=True))
             echoed = {
@@ -110,12 +116,7 @@ def _list_acceptance_tests(protocol: Protocol, joined: Fact) -> list[tuple[ir.Ex
                 if item == joined.columns[own]
             }
             renaming = {**echoed, effect.trigger.sender: request.bound[1]}
-            tests = tuple(
-                part
-                for part in effect.path
-                if not echoed.keys().isdisjoint(list_free_locals(part))
-                and renaming.keys() >= set(list_free_locals(part))
-            )
-            if tests:
+            tests = tuple(part for part in effect.path if renaming.keys() >= set(list_free_locals(part)))
+            if not echoed.keys().isdisjoint(walk_nodes(tests)):
                 ways.append(substitute_self(substitute_locals(tests, renaming), request.bound[0]))
     return list(dict.fromkeys(ways))

@@ -7,7 +7,7 @@ quorum has moved on without answering the current round.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import combinations, product
+from itertools import product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects, list_quorum_tests
@@ -128,8 +128,18 @@ class _Round:
             yield self._make_lemma(owner, [sign], [is_ahead], f"{name} is superseded", f"a quorum has a later {name}")
         is_lost = [is_ahead, *self._list_silence_conditions()]
         role = f"a quorum has a later {name} and has not answered the current round"
-        for premises in dict.fromkeys(product(self._list_waiting_modes(), signs)) or combinations(signs, 1):
-            yield self._make_lemma(owner, list(dict.fromkeys(premises)), is_lost, "round is lost", role)
+        modes = [*self._list_test_guards(), *((mode,) for mode in self._list_waiting_modes())]
+        for mode, sign in product(dict.fromkeys(modes) or [()], signs):
+            yield self._make_lemma(owner, list(dict.fromkeys((*mode, sign))), is_lost, "round is lost", role)
+
+    def _list_test_guards(self) -> list[tuple[ir.Expression, ...]]:
+        """Return the conditions on the leader's own state under which a quorum of replies has an effect."""
+        guards = []
+        for effect in list_effects(self._protocol):
+            if self._test in list_quorum_tests(self._protocol, effect.path):
+                own = (part for part in effect.path if not list_free_locals(part) and not contains_node(part, ir.Apply))
+                guards.append(substitute_self(tuple(own), self._owner.bound[0]))
+        return [guard for guard in guards if guard]
 
     def _list_waiting_modes(self) -> list[ir.Expression]:
         """Return the values of the flags and roles that are tested before a reply has any effect."""
