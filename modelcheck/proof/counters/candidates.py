@@ -33,6 +33,8 @@ from oneleader.spec.traversal import substitute_locals, walk_nodes, walk_with_ca
 from oneleader.spec.types import BoolType, EnumType, MapType, NatType, OptionType, ProcessType, SetType, Type
 
 SAMPLES = 300
+SAMPLE_STRIDE = 5
+"""Candidates are evaluated in every Nth sample. The small world refutes the other false ones faster."""
 NUMBERS = range(5)
 Conditions = tuple[ir.Expression, ...]
 
@@ -60,7 +62,7 @@ class CountingClauses(ClauseSource):
         self.lemmas = []
         for lemma in dict.fromkeys(item for counter in counters for item in _Candidates(original, counter)):
             run.check()
-            if all(evaluate(lemma.expression, sample.scope) for sample in reversed(samples)):
+            if all(evaluate(lemma.expression, sample.scope) for sample in samples[::-SAMPLE_STRIDE]):
                 self.lemmas.append(lemma)
 
     def list_numbers(self, size: int) -> Sequence[int]:
@@ -244,9 +246,14 @@ class _Candidates:
             facts.append((self._apart, ir.Compare(ir.Comparison.LESS_EQUAL, current, seen)))
             facts += [((*self._apart, equality(current, seen)), mark) for mark in self._list_marks()]
         for read in self._list_reads(self._owner):
-            records: list[ir.Expression] = [ir.Member(self._voter, read)] if read.type == self._counted.type else []
+            is_listed = ir.Member(self._voter, read)  # The set holds those who have answered, or those who have not.
+            records: list[ir.Expression] = [is_listed, ir.Not(is_listed)] if read.type == self._counted.type else []
             if isinstance(read.type, MapType) and read.type.key == self._voter.type:
-                records += _list_cases(ir.Entry(read, self._voter, read.type.value))
+                entry = ir.Entry(read, self._voter, read.type.value)
+                records += _list_cases(entry)
+                if isinstance(entry.type, OptionType | NatType):  # A table of calls, or of their results.
+                    unset = ir.Constant(0 if isinstance(entry.type, NatType) else None, entry.type)
+                    records += [equality(entry, unset), _differ(entry, unset)]
             facts += product({(): None, self._apart: None}, records)
         everyone = ir.Everyone(SetType(ProcessType(self._counter.kind)))
         for phase, (premises, fact) in product(self._phases, facts):
