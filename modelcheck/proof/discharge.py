@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.size_problem import (
 from oneleader.modelcheck.proof.size_solver import FIRST_ATTEMPT_SECONDS, UsedHypotheses, prove_size
 from oneleader.modelcheck.proof.solver_queue import SolverQueue
 from oneleader.modelcheck.proof.solvers import open_z3_pool
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.protocol import Constant
 
 Needs = Mapping[tuple[str, str], tuple[str, ...]]
@@ -110,8 +111,8 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
     """Choose each goal's hypotheses: all background assumptions, and the clauses that inference needed.
 
     Clauses that only deny quorums, and wide clauses, keep their quantifiers instead of being instantiated. Any other
-    clause about quorums is assumed in its own proof only at the instance that is being proved, because the solver must
-    intersect the quorums of all instances.
+    clause about quorums is assumed only at the constants of the goal, in its own proof and in that of one leader per
+    token. The solver must intersect the quorums of all instances.
     """
     uses: UsedHypotheses = {}
     leader = size.setting.protocol.leader
@@ -131,8 +132,9 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
                 goal.name,
             )
             suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
-            if size.setting.any_number and goal.name in claiming and not is_literal:
-                suffixes[goal.name] = AT_GOAL_SUFFIX
+            if size.setting.any_number and not is_literal:
+                is_about_leaders = obligation.unit is None and goal.name == ONE_LEADER_PER_TOKEN
+                suffixes |= dict.fromkeys(claiming if is_about_leaders else claiming & {goal.name}, AT_GOAL_SUFFIX)
             clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
             at_token = (name + AT_TOKEN_SUFFIX for name in dict.fromkeys(named) if is_literal and name in size.clauses)
             uses[obligation.name][goal.name] = (*background, *clause_names, *at_token)

@@ -326,7 +326,7 @@ AT_TOKEN_SUFFIX = "/at-token"
 EVERYWHERE_SUFFIX = "/everywhere"
 """The name suffix of a hypothesis that keeps its quantifiers, where its plain name would mean a few instances."""
 AT_GOAL_SUFFIX = "/at-goal"
-"""The name suffix of a hypothesis that is instantiated only at the Skolem constants of the goal, in their order."""
+"""The name suffix of a hypothesis that is instantiated only at the Skolem constants of the goal."""
 
 
 @immutable
@@ -373,9 +373,13 @@ Choices = list[tuple[logic.Term, ...]]
 
 
 def _match_constants(hypothesis: Goal, constants: tuple[logic.Term, ...]) -> Choices | None:
-    """Return `constants` as the only instance of a hypothesis, or None if they do not fit its variables."""
-    bound = hypothesis.formula.arguments[:-1] if hypothesis.formula.operator == "forall" else ()
-    return [constants] if bound and [term.sort for term in bound] == [term.sort for term in constants] else None
+    """Return the instances of a hypothesis at `constants`. There is only one if they fit its variables in order."""
+    if hypothesis.formula.operator != "forall":
+        return None
+    sorts = [term.sort for term in hypothesis.formula.arguments[:-1]]
+    if sorts == [term.sort for term in constants]:
+        return [constants]
+    return list(product(*([term for term in constants if term.sort == sort] for sort in sorts)))
 
 
 def _choose_instantiations(

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from itertools import product
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.inference.clause_source import ClauseSource, InvariantPart, Rank
@@ -31,6 +32,10 @@ def _is_deep(aim: ProofGoal) -> bool:
     if isinstance(aim, Clause):
         return aim.is_generalized
     return not isinstance(aim, Lemma) or aim.is_deep
+
+
+def _is_last_resort(part: InvariantPart) -> bool:
+    return isinstance(part, Lemma) and part.is_last_resort
 
 
 def _is_detour(aim: ProofGoal, part: InvariantPart) -> bool:
@@ -166,6 +171,7 @@ class BackwardSearch:
         """Remove each part whose uses can be proved from the other parts, most complex first.
 
         Several quorum lemmas are replaced by a single one if possible, because SMT solvers often fail to chain them.
+        Failing that, the same is tried for those from which a property follows.
 
         Raises:
             OutOfTimeError: The deadline has passed.
@@ -173,9 +179,14 @@ class BackwardSearch:
         parts = [aim for aim in self.list_needed_goals() if not isinstance(aim, Goal)]
         for part in sorted(parts, key=self.source.weigh, reverse=True):
             self._replace_parts({part}, ())
-        lemmas: list[InvariantPart] = [part for part in self.tried if isinstance(part, Lemma) and part.is_last_resort]
+        lemmas = [part for part in self.tried if _is_last_resort(part)]
         needed = set(lemmas).intersection(self.list_needed_goals())
-        if len(needed) > 1 and any(self._replace_parts(needed, (lemma,)) for lemma in lemmas if lemma not in needed):
+        proofs = (parts for goal in self.goals if isinstance(goal, Goal) for parts in self.used[goal].values())
+        chained = [
+            {part} for parts in proofs if len(needed.intersection(parts)) > 1 for part in parts if part in needed
+        ]
+        swaps = product([needed, *chained], (lemma for lemma in lemmas if lemma not in needed))
+        if len(needed) > 1 and any(self._replace_parts(old, (lemma,)) for old, lemma in swaps):
             self.drop_redundant_parts()
 
     def _replace_parts(self, old: set[InvariantPart], new: tuple[InvariantPart, ...]) -> bool:
@@ -188,7 +199,10 @@ class BackwardSearch:
             if aim in new or not old.isdisjoint(self.used[aim][place]):
                 self.run.check()
                 allowed = (*new, *self.used.get(aim, {}).get(place, ()))
-                core = world.core(violation, [part for part in others if part in allowed or not _is_detour(aim, part)])
+                usable = [part for part in others if part in allowed or not _is_detour(aim, part)]
+                if new and isinstance(aim, Goal):
+                    usable = [part for part in usable if part in new or not _is_last_resort(part)]
+                core = world.core(violation, usable)
                 if core is None:
                     return False
                 replacements.append((aim, world, place, violation, core))
