@@ -248,8 +248,8 @@ class State:
                 variable = ir.Local(-1, "", ProcessType(kind))
                 for at, process in enumerate(self.world.setting.processes[kind]):
                     yield at, variable, {variable.identity: process}
-            case BoolType():
-                yield 1, ir.Constant(True, column.type), {}
+            case (BoolType() as flag) | OptionType(BoolType() as flag):
+                yield 1, ir.Constant(True, flag), {}
             case (EnumType(values) as type_) | OptionType(EnumType(values) as type_):
                 yield from ((encode_table_value(value, type_), ir.Constant(value, type_), {}) for value in values)
             case ClockType(low, high):

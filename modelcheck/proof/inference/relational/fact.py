@@ -174,18 +174,17 @@ def _restrict(quantifier: ir.Quantifier, conditions: list[ir.Expression], body: 
 
 def has_value(column: ir.Expression, constant: ir.Constant) -> ir.Expression:
     """Build the condition that a column has a value, without comparing a boolean to a constant."""
-    if isinstance(constant.value, bool):
+    if isinstance(column.type, BoolType):
         return column if constant.value else ir.Not(column)
     return equality(column, constant)
 
 
 def list_mode_values(column: ir.Expression) -> list[ir.Constant]:
-    """Return the values of a flag or an enumeration. The result is empty for any other type."""
-    if isinstance(column.type, BoolType):
-        return [ir.Constant(value, column.type) for value in (True, False)]
-    return (
-        [ir.Constant(value, column.type) for value in column.type.values] if isinstance(column.type, EnumType) else []
-    )
+    """Return the values of a flag or an enumeration, which may be optional. The result is empty for any other type."""
+    type_ = column.type.of if isinstance(column.type, OptionType) else column.type
+    values = (True, False) if isinstance(type_, BoolType) else type_.values if isinstance(type_, EnumType) else ()
+    unset = [ir.Constant(None, column.type)] if values and type_ != column.type else []
+    return [*(ir.Constant(value, type_) for value in values), *unset]
 
 
 def hash_rows(rows: Table) -> Keys:
@@ -221,7 +220,7 @@ def comparison_sort(type_: Type) -> str | None:
             return CLOCK
         case BoolType() | EnumType():
             return str(type_)
-        case OptionType(EnumType() as inner):
+        case OptionType(EnumType() | BoolType() as inner):
             return str(inner)
         case ProcessType(kind) | OptionType(ProcessType(kind)):
             return f"process/{kind}"

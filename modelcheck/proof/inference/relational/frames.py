@@ -33,10 +33,11 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     encode_table_value,
     hash_rows,
     is_process,
+    list_mode_values,
     match_keys,
 )
 from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, TimerPair, list_timer_pairs
-from oneleader.modelcheck.proof.inference.relational.number_families import are_related
+from oneleader.modelcheck.proof.inference.relational.number_families import list_families
 from oneleader.modelcheck.proof.inference.small_world import Truths
 from oneleader.modelcheck.proof.inference.templates.invariant_atoms import find_compared_constants
 from oneleader.spec import protocol as ir
@@ -46,7 +47,7 @@ from oneleader.spec.order import compare_processes, process_in
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import substitute_locals
-from oneleader.spec.types import BOOL, NAT, BoolType, EnumType, NumberType, OptionType, ProcessType, Type, is_number
+from oneleader.spec.types import BOOL, NAT, BoolType, NumberType, OptionType, ProcessType, Type, is_number
 
 LESS, EQUAL, GREATER = 1, 2, 4
 ANY_ORDERING = LESS | EQUAL | GREATER
@@ -132,7 +133,7 @@ class Frame:
         literal = self.literals[at]
         left, right = self.values[literal.left], self.values[literal.right]
         ways = literal.orderings if holds else ANY_ORDERING - literal.orderings
-        if right == ir.Constant(True, BOOL):
+        if right == ir.Constant(True, BOOL) and left.type == BOOL:
             return left if ways == EQUAL else ir.Not(left)
         if isinstance(left, ir.Read) and isinstance(left.type, ClockType) and isinstance(right, ir.Constant):
             is_armed = ir.IsArmed(left.process, left.type.clock.timer)
@@ -247,11 +248,10 @@ def _may_be_rivals(first: Fact, second: Fact) -> bool:
 def _drop_unrelated_numbers(protocol: Protocol, frame: Frame) -> Frame:
     columns = [(fact, column) for fact in frame.facts for column in fact.columns]
 
-    def is_unrelated(literal: Literal) -> bool:
-        is_numeric = not literal.plain and comparison_sort(frame.values[literal.left].type) in (WIDE, NARROW)
-        return is_numeric and not are_related(protocol, columns[literal.left], columns[literal.right])
-
-    return replace(frame, literals=tuple(literal for literal in frame.literals if not is_unrelated(literal)))
+    numbers = [at for at, (_, column) in enumerate(columns) if comparison_sort(column.type) in (WIDE, NARROW)]
+    families = dict(zip(numbers, list_families(protocol, (columns[at] for at in numbers)), strict=True))
+    kept = (item for item in frame.literals if item.plain or families.get(item.left) == families.get(item.right))
+    return replace(frame, literals=tuple(kept))
 
 
 def _make_frame(
@@ -324,8 +324,8 @@ def _list_constants(column: ir.Expression, numbers: Sequence[int]) -> list[ir.Co
         return [ir.Constant(NOT_ARMED, type_)]
     if isinstance(type_, BoolType):
         return [ir.Constant(True, type_)]
-    if isinstance(type_, EnumType):
-        return [ir.Constant(value, type_) for value in type_.values]
+    if values := list_mode_values(column):
+        return values
     if isinstance(type_, OptionType):
         return [ir.Constant(None, type_)]
     return [ir.Constant(value, NAT) for value in numbers] if is_number(type_) else []

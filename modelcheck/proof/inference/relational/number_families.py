@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
+from itertools import starmap
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_request_joins
@@ -20,8 +21,14 @@ TOKEN: Place = ("", 0)
 
 def are_related(protocol: Protocol, first: tuple[Fact, ir.Expression], second: tuple[Fact, ir.Expression]) -> bool:
     """Return whether the spec copies or compares the numbers in two columns, directly or through other places."""
-    one, other = _locate_column(*first), _locate_column(*second)
-    return one == other or other in _find_families(protocol).get(one, ())
+    one, other = list_families(protocol, (first, second))
+    return one == other
+
+
+def list_families(protocol: Protocol, columns: Iterable[tuple[Fact, ir.Expression]]) -> list[frozenset[Place]]:
+    """Return the family of the number in each column."""
+    families = _find_families(protocol)
+    return [families.get(place, frozenset((place,))) for place in starmap(_locate_column, columns)]
 
 
 def may_equal(protocol: Protocol, first: tuple[Fact, ir.Expression], second: tuple[Fact, ir.Expression]) -> bool:

@@ -1,0 +1,49 @@
+"""For any number of nodes, a constant may be subtracted from a number, although the result can be negative."""
+
+import pytest
+
+from oneleader import api
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+
+TEXT = """protocol differences
+process node:
+    x: nat = 0
+    y: nat = 0
+message note(value: nat)
+network: loss, duplication, reordering
+action grow: x := x + 1
+action follow: y := x
+on note(value) from peer: pass
+"""
+
+
+def prove_any_size(declarations):
+    (size,) = prove(api.parse(TEXT + declarations), ProofOptions((None,), search=False, seconds=1.0)).sizes
+    return size
+
+
+@pytest.mark.parametrize(
+    "condition",
+    ["x - 1 < x", "x - 2 + 2 == x", "x == 0 implies x - 1 < y", "max(x - 1, 0) <= x", "(x - 1 == y) == (x == y + 1)"],
+)
+def test_true_comparison_of_a_difference_is_proved(condition):
+    assert prove_any_size(f"safety claim: {condition}\n").proved
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("condition", ["x - 1 >= 0", "y - 1 < x - 1", "min(x - 1, y) >= 0"])
+def test_false_comparison_of_a_difference_is_not_proved(condition):
+    size = prove_any_size(f"safety claim: {condition}\n")
+    assert not size.proved
+    assert not size.refused
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("guard", "is_safe"), [("x > 0", True), ("x >= 0", False)])
+def test_negative_message_field_is_a_runtime_error(guard, is_safe):
+    size = prove_any_size(f"action tell if {guard}: broadcast note(x - 1)\nsafety claim: x >= 0\n")
+    assert (size.proved, size.refused) == (is_safe, "")
+
+
+def test_assigned_difference_is_refused_with_its_line():
+    assert "(line 10)" in prove_any_size("action shrink if x > 0: x := x - 1\nsafety claim: x >= 0\n").refused
