@@ -29,13 +29,16 @@ BROKEN = {
     "generic_rpc": (" and call_term[peer] == term", ""),
     "incarnation": (" and b == boots", ""),
     "logcabin": ("epoch\n        if read", "current_epoch\n        if read"),
+    "missing_votes": (" and id == request_id", ""),
     "optional_call": ("durable next_id", "next_id"),
     "optional_map": ("    answers := none\n", ""),
+    "prepare_accept": ("r == round and owner == p", "r == round"),
     "query_index": ("read_at := sequence + 1", "read_at := sequence"),
     "riak_ensemble": (" and request == request_id", ""),
     "rpc_table": ("durable last_id", "last_id"),
     "sofa_jraft": (" and voted_id == none", ""),
     "two_phases": ("proposing and r == round", "proposing"),
+    "volatile_id": ("(pre or voted_for in {none, peer})", "(pre or role != leader)"),
     "vote_terms": ("granted_in[n] == term", "granted_in[n] + 1 >= term"),
 }
 """For each spec, an edit that makes it unsafe."""

@@ -159,6 +159,14 @@ def list_quorum_tests(protocol: Protocol, code: object) -> list[ir.Apply]:
     return list(dict.fromkeys(calls))
 
 
+def list_complemented_sets(protocol: Protocol) -> list[str]:
+    """Return the sets whose non-members must be a quorum, such as the nodes that have not answered yet."""
+    tests = tuple(list_quorum_tests(protocol, protocol.routines))
+    removed = (item.right for item in find_nodes(tests, ir.SetOperation) if item.operator is ir.SetOperator.DIFFERENCE)
+    denied = (item.operand.set for item in find_nodes(tests, ir.Not) if isinstance(item.operand, ir.Member))
+    return [item.variable for item in (*removed, *denied) if isinstance(item, ir.Read)]
+
+
 def list_tested_atoms(protocol: Protocol, kind: str) -> list[ir.Expression]:
     """Return the atoms that the handlers and the leader condition of a process type test."""
     tests = [test for effect in list_effects(protocol) if effect.handler.kind == kind for test in effect.tests]

@@ -14,7 +14,13 @@ from functools import lru_cache
 from itertools import product
 from math import prod
 
-from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, is_ghost, iter_atoms, list_effects
+from oneleader.modelcheck.proof.inference.relational.data_flow import (
+    Effect,
+    is_ghost,
+    iter_atoms,
+    list_effects,
+    list_quorum_tests,
+)
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -47,7 +53,7 @@ from oneleader.spec.protocol import (
     SetOperation,
     TimerClock,
 )
-from oneleader.spec.traversal import find_nodes, substitute_part, walk_nodes
+from oneleader.spec.traversal import find_nodes, find_reads, substitute_part, walk_nodes
 from oneleader.spec.types import BOOL, BoolType, EnumType, MapType, SetType
 
 REQUEST_PLACE_OFFSET = 10
@@ -101,12 +107,13 @@ def list_collections(protocol: Protocol) -> list[Effect]:
 
 
 def _may_be_collected(protocol: Protocol, role: Fact) -> bool:
-    """Return whether a role of a message has the flags under which some handler collects its sender."""
-    return any(
-        set(role.flags) >= set(_list_required_flags(role, effect))
-        for effect in list_collections(protocol)
-        if effect.trigger is not None and effect.trigger.message == role.declared_name
-    )
+    """Return whether a role of a message has the flags under which its sender is collected, for a quorum if any."""
+    counted = {name for _, name in find_reads(protocol, tuple(list_quorum_tests(protocol, protocol.routines)))}
+    effects = [
+        item for item in list_collections(protocol) if item.trigger and item.trigger.message == role.declared_name
+    ]
+    tallies = [item for item in effects if isinstance(item.statement, Assign) and item.statement.variable in counted]
+    return any(set(role.flags) >= set(_list_required_flags(role, effect)) for effect in tallies or effects)
 
 
 def _list_arguments(fact: Fact, send: Effect) -> list[tuple[int, Expression]]:

@@ -1,7 +1,8 @@
 """Represent states as relations, with one table for each type of fact.
 
 A fact is a process, an in-flight message, a member of a process's set, or a past leader, together with all its values.
-The keys of a map count as members, and have their entry as a further value.
+The keys of a map count as members, and have their entry as a further value. A set whose complement must be a
+quorum is treated as a map to flags.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from oneleader.modelcheck.proof.inference.atom import Sample, conjoin_expressions, equality, is_narrow
-from oneleader.modelcheck.proof.inference.relational.data_flow import list_state_conditions
+from oneleader.modelcheck.proof.inference.relational.data_flow import list_complemented_sets, list_state_conditions
 from oneleader.modelcheck.proof.inference.relational.lease_timers import ClockType, list_compared_clocks
 from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_superseded_conditions
 from oneleader.modelcheck.semantics.evaluate import evaluate
@@ -100,7 +101,7 @@ class Fact:
 
     @property
     def is_map(self) -> bool:
-        return self.form is Form.MEMBER and isinstance(self.columns[-1], ir.Entry)
+        return self.form is Form.MEMBER and isinstance(self.columns[-1], ir.Entry | ir.Member)
 
     @property
     def is_current_grant(self) -> bool:
@@ -287,7 +288,9 @@ def list_fact_types(protocol: Protocol, place: int = 0) -> tuple[Fact, ...]:
         for variable in kind.variables:
             if isinstance(variable.type, SetType):
                 both = bound(("p", variable.type.of), ("q", ProcessType(kind.name)))
-                facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]))))
+                is_listed = ir.Member(both[0], ir.Read(both[1], variable.name, variable.type))
+                flag = [is_listed] if variable.name in list_complemented_sets(protocol) else []
+                facts.append(Fact(Form.MEMBER, variable.name, both, (*both, *iter_reads(both[1]), *flag)))
             elif isinstance(variable.type, MapType) and comparison_sort(variable.type.value):
                 both = bound(("p", variable.type.key), ("q", ProcessType(kind.name)))
                 entry = ir.Entry(ir.Read(both[1], variable.name, variable.type), both[0], variable.type.value)
@@ -342,7 +345,10 @@ def _iter_rows(
             kind = kind_of(fact.bound[1].type)
             at = [variable.name for variable in protocol.kind(kind).variables].index(fact.declared_name)
             for number, values in enumerate(sample.values[kind]):
-                for member, *entry in enumerate(values[at]) if fact.is_map else zip(values[at]):
+                stored = values[at]
+                if isinstance(fact.columns[-1], ir.Member):
+                    stored = [key in stored for key in range(len(sample.values[kind_of(fact.bound[0].type)]))]
+                for member, *entry in enumerate(stored) if fact.is_map else zip(stored):
                     yield member, number, *select_columns(kind, values), *entry
         case Form.LED:
             yield from sample.led

@@ -41,6 +41,7 @@ from oneleader.spec.protocol import (
     Constant,
     Entry,
     Expression,
+    Member,
     Protocol,
     Quantifier,
     Read,
@@ -138,6 +139,9 @@ class _InclusionSearch:
         for first in self._list_first_columns():
             if comparison_sort(self.subject.columns[first].type) == comparison_sort(self.witness.columns[0].type):
                 results = list(self._extend(((first, 0),), 1, self._list_premises(first)))
+                if self.witness.request is not None:  # Otherwise the reply alone says as much.
+                    columns, own = self.witness.columns, self.witness.bound
+                    results = [item for item in results if any(columns[at] not in own for _, at in item.ties)]
                 yield from (
                     inclusion for inclusion in results if not any(self._replaces(other, inclusion) for other in results)
                 )
@@ -189,7 +193,7 @@ class _InclusionSearch:
                 yield negate_condition(equality(column, Constant(0, column.type))), rows[:, at] != 0
             elif isinstance(column, Compare) and self.subject.form is Form.MEMBER:  # An optional number is set.
                 yield column, rows[:, at] != 0
-            elif isinstance(column, Entry) or (isinstance(column, Read) and column.variable in tested):
+            elif isinstance(column, Entry | Member) or (isinstance(column, Read) and column.variable in tested):
                 for constant in list_mode_values(column):
                     yield has_value(column, constant), rows[:, at] == encode_table_value(constant.value, column.type)
 
@@ -207,6 +211,8 @@ class _InclusionSearch:
             sort = comparison_sort(self.witness.columns[at].type)
             # Columns that are equal in all samples are each tried, because they may differ in a reachable state.
             for source, column in enumerate(self.subject.columns):
+                if (self.subject.form, self.witness.form, at) == (Form.MEMBER, Form.MESSAGE, 1) and source != 1:
+                    continue  # The owner of the set has received the message.
                 if comparison_sort(column.type) == sort and (is_process(column) or self._may_equal(column, at)):
                     yield from self._extend((*ties, (source, at)), at + 1, valid)
 
