@@ -105,6 +105,8 @@ def _list_size_rows(part: Proof) -> Iterator[list[str]]:
 
 
 def _list_proved(proof: Proof) -> Iterator[str]:
+    if proof.reduced is not None:
+        yield from _list_proved(proof.reduced)
     for part in proof.parts:
         if any(size.proved for size in part.sizes):
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]

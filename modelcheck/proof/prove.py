@@ -31,6 +31,7 @@ from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates
+from oneleader.modelcheck.proof.other_properties import prove_other_properties
 from oneleader.modelcheck.proof.recovery.extend import supports_recovery, try_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
 from oneleader.modelcheck.proof.result import Proof
@@ -165,6 +166,8 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
     failure = explain_failed_proof(proof, options, run)
     if failure is not None and proof.counters is None:
         failure = replace(failure, suggestion=suggest_clauses(failure, options, run))
+    if failure is None or not failure.is_real:
+        proof = prove_other_properties(proof, options, run, prove)
     is_final = proof.was_out_of_time or (failure is not None and failure.is_real)
     return proof if is_final else _add_recovery(task, proof, run), failure
 

@@ -72,6 +72,8 @@ class Proof:
     """The guarantees that the runtime could add to the spec. They do not depend on the invariant."""
     counters: CounterProof | None = None
     """Set if `protocol` extends a rewritten form of the original. `network` is then only that of the obligations."""
+    reduced: Proof | None = None
+    """If this proof has failed, a complete one for the spec without the properties that may be to blame."""
 
     @property
     def claimed_network(self) -> Network:
@@ -111,7 +113,7 @@ class Proof:
         """The properties of the spec that are not proved for every requested size."""
         proved = {
             name
-            for part in self.parts
+            for part in (*self.parts, *filter(None, [self.reduced]))
             if part.is_part_proved
             for name in extract_claim_names(describe_proof_claims(part))
         }

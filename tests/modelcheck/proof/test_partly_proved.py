@@ -1,9 +1,15 @@
-"""A proof for some sizes is reported even if other sizes fail."""
+"""A proof for some sizes or properties is reported even if others fail."""
+
+from pathlib import Path
 
 import pytest
 
 from oneleader.modelcheck.base.run import RunContext
-from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof import other_properties
+from oneleader.modelcheck.proof import prove as driver
+from oneleader.modelcheck.proof.as_text import describe_proof
+from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove, prove_or_refute
+from oneleader.modelcheck.proof.searches import plan_searches
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
@@ -42,3 +48,24 @@ def test_search_stops_when_remaining_sizes_are_unsupported() -> None:
     assert three.proved
     assert any_number.refused
     assert len([line for line in told if "not covered" in line]) == 1
+
+
+LATE_BUG = """
+safety few_terms "false, but only beyond every search for a counterexample":
+    term != 40
+"""
+
+
+@pytest.mark.slow
+def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
+    monkeypatch.setattr(driver, "plan_searches", lambda *given: plan_searches(*given)[:1])
+    monkeypatch.setattr(driver, "EXPLANATIONS", driver.EXPLANATIONS[-1:])
+    monkeypatch.setattr(other_properties, "MAX_SECONDS", 3600.0)
+    text = Path(__file__).with_name("rounds").joinpath("vote_terms.elect").read_text(encoding="utf-8")
+    protocol = check(Source("late_bug", text.replace("\nleader if", f"{LATE_BUG}\nleader if")))[0]
+    task = ProofTask(protocol, protocol, ProofOptions((3,), search_seconds=3600.0), use_stored=False)
+    proof, failure = prove_or_refute(task, RunContext())
+    assert not proof.proved
+    assert proof.not_decided == ["few_terms"]
+    assert not proof.is_certifiable
+    assert any(line.lstrip().startswith("Proved") for line in describe_proof(proof, failure, 0.0, ()))
