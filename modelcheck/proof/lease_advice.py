@@ -102,7 +102,7 @@ def _iter_templates(protocol: Protocol, pair: TimerPair) -> Iterator[tuple[str, 
 
 def _choose_grant(protocol: Protocol, pair: TimerPair) -> str | None:
     """Return the message that grants the lease. It is more likely one whose receiver matches many fields."""
-    sent = [send.message for send in list_grants(protocol, pair.promise)]
+    sent = [send.message for send in list_grants(protocol, pair.first)]
     grants = [name for name in sent if protocol.message(name).receiver == pair.lease.kind]
     return max(grants, key=lambda name: len(list_matched_fields(protocol, name)), default=None)
 

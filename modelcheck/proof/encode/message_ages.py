@@ -7,7 +7,6 @@ message is in flight, but that is not inductive. The encoder therefore adds that
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import lru_cache
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.clock_limits import NOT_ARMED
@@ -28,7 +27,6 @@ class TimedMessage:
     delay: int
 
 
-@lru_cache(maxsize=16)
 def list_timed_messages(protocol: Protocol, faults: tuple[ir.Fault, ...]) -> tuple[TimedMessage, ...]:
     """Return the messages that a timer of their sender outlasts, unless a fault can suspend their `delay`."""
     timing, clocks = protocol.timing, protocol.clocks

@@ -50,6 +50,7 @@ BROKEN = {
     "sql_lease": ("    if owner == w:\n        reset expires_at", "        reset expires_at"),
     "vote_lease": (" and granted_epoch <= e:", ":"),
     "ack_counter": (" and r == round:", ":"),
+    "grace_lock": ("lock_delay: 3 s", "lock_delay: 2 s"),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }
@@ -78,6 +79,12 @@ def test_promise_is_paired_with_each_shorter_deadline():
     assert set(pairs) == {("expiry", "patience"), ("expiry", "lease"), ("expiry", "shutdown")}
     assert 2 in pairs["expiry", "lease"], "the lease may start a whole `patience` after the grant"
     assert max(pairs["expiry", "shutdown"]) == 5
+
+
+def test_grace_period_extends_a_promise_that_is_too_short():
+    pairs = list_pairs(load("grace_lock"))
+    assert max(pairs["ttl", "session"]) == 2
+    assert max(pairs["lock_delay", "session"]) == -2
 
 
 def test_timers_of_equal_duration_are_not_a_pair():

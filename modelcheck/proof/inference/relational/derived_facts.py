@@ -165,7 +165,7 @@ def _list_granted_leases(protocol: Protocol, send: Effect) -> list[TimerClock]:
     starts_lease = any(resets(protocol, receivers, pair.lease) for pair in pairs)
     leases = []
     for pair in pairs:
-        grants = [grant.span for grant in list_grants(protocol, pair.promise)]
+        grants = [grant.span for grant in list_grants(protocol, pair.first)]
         if send.statement.span in grants or (starts_lease and not grants):
             leases.append(pair.lease)
     return leases
@@ -179,7 +179,7 @@ def is_release(protocol: Protocol, name: str) -> bool:
     return any(
         (pair.lease.kind, pair.promise.kind) == (message.sender, message.receiver)
         and (bool(assigned) if message.sender != message.receiver else _ends_promise(protocol, effects, pair.promise))
-        and not any(resets(protocol, effect.handler, pair.promise) for effect in effects)
+        and not any(resets(protocol, effect.handler, pair.first) for effect in effects)
         for pair in list_timer_pairs(protocol)
     )
 

@@ -125,7 +125,7 @@ class FrameClauses(ClauseSource):
         prefers_messages = self._effort is ROUND_EFFORT and not tolerates_loss
         self._indirect = {frame for frame in frames if prefers_messages and _relates_collected(frame)}
         # If contenders time a lease themselves, even the simplest clauses rest on those about two unrelated processes.
-        is_watched = any(not list_grants(protocol, pair.promise) for pair in list_timer_pairs(protocol))
+        is_watched = any(not list_grants(protocol, pair.first) for pair in list_timer_pairs(protocol))
         self._unjoined = Rank.LONG if is_watched else Rank.FAR
         self._samples = _sample_states(settings, self._effort, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]

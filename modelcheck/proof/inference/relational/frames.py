@@ -138,7 +138,9 @@ class Frame:
         if isinstance(left, ir.Read) and isinstance(left.type, ClockType) and isinstance(right, ir.Constant):
             is_armed = ir.IsArmed(left.process, left.type.clock.timer)
             return ir.Not(is_armed) if ways == EQUAL else is_armed
-        if literal.offset:
+        if literal.offset < 0:
+            left = ir.Arithmetic(ir.Operator.PLUS, left, ir.Constant(-literal.offset, NAT), NumberType())
+        elif literal.offset:
             right = ir.Arithmetic(ir.Operator.PLUS, right, ir.Constant(literal.offset, NAT), NumberType())
         if is_process(left):
             identities = count(COMPARED_PROCESS_IDENTITY - 2 * at, -1)
@@ -315,7 +317,7 @@ def _compare_clocks(
     """Return the literals that the clock in the column `promise` is not too far ahead of that in `lease`."""
     clocks = [type_.clock for type_ in (columns[promise].type, columns[lease].type) if isinstance(type_, ClockType)]
     offsets = (offset for pair in timers if [pair.promise, pair.lease] == clocks for offset in pair.offsets)
-    return [Literal(promise, lease, LESS | EQUAL, False, offset) for offset in offsets]
+    return [Literal(promise, lease, LESS | EQUAL, False, offset) for offset in dict.fromkeys(offsets)]
 
 
 def _list_constants(column: ir.Expression, numbers: Sequence[int]) -> list[ir.Constant]:

@@ -89,7 +89,7 @@ class _Succession:
         self._waits = [
             pair
             for pair in list_timer_pairs(protocol)
-            if pair.promise.kind == pair.lease.kind == leader.kind and not list_grants(protocol, pair.promise)
+            if pair.promise.kind == pair.lease.kind == leader.kind and not list_grants(protocol, pair.first)
         ]
         """The pairs in which a new leader may wait until the lease of its predecessor has expired."""
 

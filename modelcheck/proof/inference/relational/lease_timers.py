@@ -26,11 +26,16 @@ class ClockType(IntType):
 
 @immutable
 class TimerPair:
-    """A timer that outlasts another, and the numbers of ticks by which it may have started earlier."""
+    """A timer that outlasts another, and the numbers of ticks by which it may have started earlier.
+
+    A promise may have two stages, such as a TTL and a grace period after it. Each stage then has a pair, `first` is the
+    timer of the first stage, and the offsets of the second are lower by the duration of the first.
+    """
 
     promise: TimerClock
     lease: TimerClock
     offsets: tuple[int, ...]
+    first: TimerClock
 
 
 @lru_cache(maxsize=16)
@@ -44,12 +49,43 @@ def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tup
     paused = () if ignores_pauses else [pause.kind for pause in protocol.clocks.pauses]
     clocks = [clock for clock in protocol.clocks.timers if clock.kind not in paused and _is_bounded(protocol, clock)]
     pairs = [
-        TimerPair(promise, lease, _list_offsets(protocol, promise, lease, clocks))
+        pair
         for promise, lease in permutations(clocks, 2)
-        if promise.shortest > lease.longest and _is_deadline(protocol, lease)
+        if _is_deadline(protocol, lease)
+        for pair in _iter_stages(protocol, promise, lease, clocks)
     ]
-    granted = tuple(pair for pair in pairs if list_grants(protocol, pair.promise))
-    return granted or tuple(pair for pair in pairs if _is_watching(protocol, pair.promise))
+    granted = tuple(pair for pair in pairs if list_grants(protocol, pair.first))
+    return granted or tuple(pair for pair in pairs if _is_watching(protocol, pair.first))
+
+
+def _iter_stages(
+    protocol: Protocol, promise: TimerClock, lease: TimerClock, clocks: list[TimerClock]
+) -> Iterator[TimerPair]:
+    """Yield the pair for a promise that outlasts a lease, and two for each grace period with which it does."""
+    others = [clock for clock in clocks if clock not in (promise, lease)]
+    if promise.shortest > lease.longest:
+        yield TimerPair(promise, lease, _list_offsets(protocol, promise.shortest, lease, others), promise)
+    for grace in _list_following(protocol, promise, others):
+        if promise.shortest + grace.shortest > lease.longest and not _is_reset_elsewhere(protocol, grace, promise):
+            offsets = _list_offsets(
+                protocol, promise.shortest + grace.shortest, lease, [c for c in others if c != grace]
+            )
+            yield TimerPair(promise, lease, offsets, promise)
+            yield TimerPair(grace, lease, tuple(offset - promise.shortest for offset in offsets), promise)
+
+
+def _list_following(protocol: Protocol, clock: TimerClock, among: list[TimerClock]) -> list[TimerClock]:
+    """Return the timers that the expiry of a timer starts."""
+    bodies = _list_timeout_bodies(protocol, clock)
+    return [other for other in among if other.kind == clock.kind and resets(protocol, bodies, other)]
+
+
+def _is_reset_elsewhere(protocol: Protocol, grace: TimerClock, first: TimerClock) -> bool:
+    """Return whether a timer is more than a grace period, which only the first stage or a restart starts."""
+    handlers = (
+        item for item in protocol.handlers if item.kind == grace.kind and not isinstance(item.event, ir.OnStart)
+    )
+    return resets(protocol, tuple(item for item in handlers if item.event != ir.OnTimeout(first.timer)), grace)
 
 
 def list_compared_clocks(protocol: Protocol, kind: str) -> list[TimerClock]:
@@ -130,15 +166,13 @@ def _is_deadline(protocol: Protocol, clock: TimerClock) -> bool:
     return any(reset.since == clock.timer for reset in find_nodes(written.routines, ir.Reset))
 
 
-def _list_offsets(
-    protocol: Protocol, promise: TimerClock, lease: TimerClock, clocks: list[TimerClock]
-) -> tuple[int, ...]:
+def _list_offsets(protocol: Protocol, promised: int, lease: TimerClock, clocks: list[TimerClock]) -> tuple[int, ...]:
     """Return the offsets for a lease that starts with the request, follows another timer, or precedes one.
 
-    With the largest offset, the promise has just one more tick left than the lease.
+    With the largest offset, a promise of `promised` ticks has just one more tick left than the lease.
     """
-    slack = promise.shortest - lease.longest - 1
-    others = [clock for clock in clocks if clock.kind == lease.kind and clock not in (promise, lease)]
-    following = [clock for clock in others if resets(protocol, _list_timeout_bodies(protocol, lease), clock)]
+    slack = promised - lease.longest - 1
+    others = [clock for clock in clocks if clock.kind == lease.kind]
+    following = _list_following(protocol, lease, others)
     offsets = {0, slack, *(clock.longest for clock in others), *(slack - clock.longest for clock in following)}
     return tuple(sorted(offset for offset in offsets if 0 <= offset <= slack))

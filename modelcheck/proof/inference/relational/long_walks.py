@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple
 
-from oneleader.modelcheck.proof.encode.message_ages import list_timed_messages
+from oneleader.modelcheck.proof.encode.message_ages import TimedMessage, list_timed_messages
 from oneleader.modelcheck.semantics.evaluate import make_reader
 from oneleader.modelcheck.semantics.model import Model, Packet, State, StepKind, packet_order
 from oneleader.modelcheck.semantics.reference import (
@@ -98,6 +98,7 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
     local_step_rate = rng.uniform(0.1, 0.5)
     recency_bias = rng.random()
     state, undelivered = start.state, list(start.undelivered)
+    timed_messages = list_timed_messages(model.protocol, model.faults)
     yield start
     for _ in range(steps):
         arriving: list[Packet] = []
@@ -107,7 +108,7 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
             first = max(len(undelivered) - RECENT_MESSAGE_COUNT, 0) if rng.random() < recency_bias else 0
             arriving = [undelivered.pop(rng.randrange(first, len(undelivered)))]
         elif model.protocol.clocks is not None and rng.random() < LEAP_PROBABILITY:
-            state = _drop_overdue(model, _let_time_pass(model, state, rng))
+            state = _drop_overdue(model, timed_messages, _let_time_pass(model, state, rng))
         arriving = [packet for packet in arriving if packet in state.packets]
         narrowed = state._replace(packets=frozenset(arriving))
         offered = []
@@ -119,7 +120,9 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
             taken = offer.taken()
             if taken.state is not None and taken.state != narrowed:
                 undelivered += [packet for packet in taken.sent if packet not in state.packets]
-                state = _drop_overdue(model, taken.state._replace(packets=state.packets | taken.state.packets))
+                state = _drop_overdue(
+                    model, timed_messages, taken.state._replace(packets=state.packets | taken.state.packets)
+                )
                 yield _Position(state, tuple(undelivered))
                 break
         else:
@@ -127,9 +130,9 @@ def _walk(model: Model, start: _Position, steps: int, rng: random.Random) -> Ite
                 return
 
 
-def _drop_overdue(model: Model, state: State) -> State:
+def _drop_overdue(model: Model, timed_messages: tuple[TimedMessage, ...], state: State) -> State:
     """Remove the messages that a clock of their sender shows to be older than the spec's `delay`."""
-    for timed in list_timed_messages(model.protocol, model.faults):
+    for timed in timed_messages:
         read = make_reader(model, state)
         sent = (packet for packet in state.packets if packet.message == timed.message.name)
         overdue = {packet for packet in sent if read(packet.sender, timed.clock.variable) > timed.delay}
