@@ -49,7 +49,7 @@ BROKEN = {
     "waited_lease": ("old_lease: 4 s", "old_lease: 3 s"),
     "sql_lease": ("    if owner == w:\n        reset expires_at", "        reset expires_at"),
     "vote_lease": (" and granted_epoch <= e:", ":"),
-    "ack_counter": (" and r == round:", ":"),
+    "ack_counter": ("if not heard and role", "if role"),
     "grace_lock": ("lock_delay: 3 s", "lock_delay: 2 s"),
     "read_index": ("context > 0:\n    context := context + 1\n", "context > 0:\n"),
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
