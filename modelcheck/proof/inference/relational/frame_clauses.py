@@ -127,6 +127,9 @@ class FrameClauses(ClauseSource):
         # If contenders time a lease themselves, even the simplest clauses rest on those about two unrelated processes.
         is_watched = any(not list_grants(protocol, pair.first) for pair in list_timer_pairs(protocol))
         self._unjoined = Rank.LONG if is_watched else Rank.FAR
+        if is_watched and list_collected_messages(protocol) and LARGER_SIZE not in self.sizes:
+            # With three processes, a quorum without the old leader is everyone else, which allows false shortcuts.
+            self.sizes = (*self.sizes, LARGER_SIZE)
         self._samples = _sample_states(settings, self._effort, run)
         samples = [item for group in self._samples.values() for item in group if _fits_in_tables(item)]
         self.violated = find_violated(protocol.properties, samples) if protocol.timed else None
