@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.counters.analysis import VoteCounter
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
+from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
@@ -106,11 +107,14 @@ def _list_size_rows(part: Proof) -> Iterator[list[str]]:
 
 def _list_proved(proof: Proof) -> Iterator[str]:
     if proof.reduced is not None:
-        yield from _list_proved(proof.reduced)
+        sizes = _join_sizes([size.description for size in proof.reduced.sizes])
+        yield from (f"{line} for {sizes}" for line in _list_proved(proof.reduced))
+    listed = () if proof.reduced is None else extract_claim_names(describe_proof_claims(proof.reduced))
     for part in proof.parts:
         if any(size.proved for size in part.sizes):
             names = [name for name in extract_claim_names(describe_proof_claims(part)) if name != FAILURE]
             names += [] if part.without else [FAILURE]
+            names = [name for name in names if name not in listed]
             scope = (
                 ""
                 if part.is_part_proved
@@ -200,6 +204,8 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
             yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
                 "" if verbose else " (see --verbose)"
             )
+        if proof.uses_membership_theorem:
+            yield THEOREM_TEXT
     if proof.counters is not None and (sets := proof.counters.rewriting.sets):
         yield f"the prover showed that no sender is counted twice in {_name_counters(sets)}, and used sets of senders"
     if proof.ignored_counters:
@@ -340,6 +346,10 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
         )
     partly = f" for {unknown} (proved for {proved})" if proved else ""
     only = f"; the safety properties are not proved, but the lease layer ensures {exclusive}" if exclusive else ""
+    if proof.reduced is not None:
+        only = (
+            f"; only some safety properties are proved{f', and the lease layer ensures {exclusive}' * bool(exclusive)}"
+        )
     return f"{name}: unknown{partly}{only}"
 
 

@@ -74,6 +74,9 @@ class Attempts:
         explain_failure: Returns an invariant that does not imply all properties. It is called if no search succeeds.
         limits: A description of each limit that kept a search from considering the whole spec.
         is_searchable: False if the spec has a construct that no search supports.
+        theorem: The clauses with which `one_leader_per_token` follows from the theorem about membership change.
+            They are added to every invariant.
+        reduced: The proof from that theorem alone, if the spec has further properties.
     """
 
     protocol: Protocol
@@ -86,6 +89,8 @@ class Attempts:
     explain_failure: Callable[[], ProposedInvariant] | None = None
     limits: list[str] = field(default_factory=list)
     is_searchable: bool = True
+    theorem: ProposedInvariant | None = None
+    reduced: Proof | None = None
 
     @property
     def is_finished(self) -> bool:
@@ -100,6 +105,9 @@ class Attempts:
         Raises:
             SpecError: The language cannot express a clause.
         """
+        if self.theorem is not None:
+            names = tuple(dict.fromkeys((*invariant.clauses, *self.theorem.clauses)))
+            invariant = ProposedInvariant((*self.theorem.declarations, *invariant.declarations), names, invariant.needs)
         extended = append_clauses(self.protocol, invariant.declarations)
         clauses = invariant.clauses
         solved = {size.size: size for size in list_unfinished_sizes(extended, self.options, assumptions)}

@@ -7,7 +7,9 @@ quorum tests. Each rewritten condition has the same value as the original in eve
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Collection
 from dataclasses import replace
+from typing import NamedTuple
 
 from oneleader.spec import protocol as ir
 from oneleader.spec.definitions import build_majority
@@ -24,12 +26,22 @@ LinearForm = Counter[ir.Expression | None]
 """The coefficient of the size of each set. The key None holds the constant."""
 
 
+class MajorityTest(NamedTuple):
+    """The test that `counted` is more than half as large as `electorate`, or its negation."""
+
+    counted: ir.Expression
+    electorate: ir.Expression
+    is_negated: bool
+
+
 def rewrite_majorities(protocol: Protocol) -> Protocol:
     """Rewrite the majority tests over each process type whose built-in `quorum` the protocol already uses.
 
     Declaring a quorum adds standard properties, which an invariant that never mentions one may not imply.
     """
     built_in = {item.name for item in protocol.definitions if item.span == NOWHERE and item.kind is None}
+    if _counts_members(protocol):
+        return _spell_out(protocol, built_in)
 
     def rewrite(node: object) -> object:
         test = _match_majority(protocol, node)
@@ -46,6 +58,8 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
 
 def declare_majorities(protocol: Protocol) -> Protocol:
     """Declare the built-in `quorum` where a protocol spells it out and has no other, and rewrite its tests."""
+    if _counts_members(protocol):
+        return rewrite_majorities(protocol)
     declared = {item.name.partition(":")[0] for item in protocol.definitions if item.span != NOWHERE}
     names = {item.name for item in protocol.definitions}
     calls = {call.definition: call for call in map(_get_call, _list_majority_tests(protocol))}
@@ -55,6 +69,28 @@ def declare_majorities(protocol: Protocol) -> Protocol:
         if name not in names and QUORUM not in declared
     ]
     return rewrite_majorities(replace(protocol, definitions=(*protocol.definitions, *added)) if added else protocol)
+
+
+def _counts_members(protocol: Protocol) -> bool:
+    """Return whether a spec tests for a majority of some set other than all processes, outside a quorum system.
+
+    All majorities are then encoded as those of a set, because only majorities of the same kind are known to intersect.
+    """
+    definitions = tuple(item for item in protocol.definitions if not _is_set_predicate(item))
+    tests = find_nodes((protocol.handlers, protocol.procedures, definitions), ir.Compare)
+    majorities = (match_majority_of(protocol, test) for test in tests)
+    return any(majority is not None and not isinstance(majority.electorate, ir.Everyone) for majority in majorities)
+
+
+def _spell_out(protocol: Protocol, names: Collection[str]) -> Protocol:
+    """Replace the calls of some definitions with their bodies."""
+    others = [item.name for item in protocol.definitions if item.name not in names]
+
+    def inline(node: object) -> object:
+        return inline_definitions(node, protocol, others) if isinstance(node, ir.Apply) else node
+
+    spelled: Protocol = transform_tree(protocol, inline) if names else protocol
+    return spelled
 
 
 def _is_set_predicate(definition: ir.Definition) -> bool:
@@ -110,7 +146,8 @@ def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) ->
     return None
 
 
-def _match_threshold(protocol: Protocol, test: ir.Compare) -> ir.Expression | None:
+def _read_threshold(protocol: Protocol, test: ir.Compare) -> tuple[MajorityTest, int] | None:
+    """Express a test, or its negation, as `2 * size(counted) - size(electorate) >= margin`, and return the margin."""
     is_less = test.comparison in (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
     if not is_less and test.comparison not in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
         return None
@@ -122,18 +159,31 @@ def _match_threshold(protocol: Protocol, test: ir.Compare) -> ir.Expression | No
         return None
     # The test is now `form >= 0`.
     constant = form.pop(None, 0) - (test.comparison in (ir.Comparison.LESS, ir.Comparison.GREATER))
-    sets = [members for members in form if members is not None and not isinstance(members, ir.Everyone)]
-    if len(sets) != 1 or len(form) != 2 or not isinstance(set_type := sets[0].type, SetType):
+    sets = sorted((members for members in form if members is not None), key=lambda members: abs(form[members]))
+    if len(sets) != 2 or sets[0].type != sets[1].type:
         return None
-    members, everyone = sets[0], ir.Everyone(set_type)
-    factor = -form[everyone]
-    if factor == 0 or form[members] != 2 * factor:
+    electorate, counted = sets
+    factor = -form[electorate]
+    if factor == 0 or form[counted] != 2 * factor:
         return None
     is_negated = factor < 0
     if is_negated:
         factor, constant = -factor, -constant - 1
-    # The test, or its negation, is now `2 * size(members) - size(everyone) >= margin`.
-    margin = -(constant // factor)
+    return MajorityTest(counted, electorate, is_negated), -(constant // factor)
+
+
+def match_majority_of(protocol: Protocol, test: ir.Compare) -> MajorityTest | None:
+    """Match any spelling of `2 * size(counted) > size(electorate)` or its negation."""
+    threshold = _read_threshold(protocol, test)
+    return threshold[0] if threshold is not None and threshold[1] == 1 else None
+
+
+def _match_threshold(protocol: Protocol, test: ir.Compare) -> ir.Expression | None:
+    threshold = _read_threshold(protocol, test)
+    if threshold is None or not isinstance(everyone := threshold[0].electorate, ir.Everyone):
+        return None
+    (members, _, is_negated), margin = threshold
+    set_type = everyone.type
     if margin == 0:  # A set has at least half of the processes unless the others are a majority.
         members, is_negated = ir.SetOperation(ir.SetOperator.DIFFERENCE, everyone, members, set_type), not is_negated
     elif margin not in (1, 3):

@@ -30,7 +30,7 @@ def prove_other_properties(
     omitted = [claim for claim in own if claim.name in failed.unproved or claim.without]
     is_to_blame = any(claim.kind is not PropertyKind.INVARIANT and not claim.without for claim in omitted)
     has_others = protocol.leader is not None or len(omitted) < len(own)
-    if not (options.search and is_to_blame and has_others) or count_proved_sizes(failed):
+    if not (options.search and is_to_blame and has_others) or count_proved_sizes(failed) or failed.reduced:
         return failed
     deadline = min(time.monotonic() + MAX_SECONDS, options.search_deadline + options.overtime_seconds)
     names = [claim.name for claim in omitted]

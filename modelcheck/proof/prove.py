@@ -26,6 +26,7 @@ from oneleader.modelcheck.proof.attempts import (
     make_unattempted_proof,
 )
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
+from oneleader.modelcheck.proof.changing_members import add_own_clauses, changes_members, try_theorem
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
@@ -156,7 +157,7 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = _add_recovery(task, proof, run)
-        if _may_reuse(run) and proof.inferred and proof.counters is None:
+        if _may_reuse(run) and proof.inferred and proof.counters is None and not proof.uses_membership_theorem:
             save_invariant(protocol, format_clauses(proof.inferred))
             uses = next((size.uses for size in proof.sizes if size.size is None), {})
             save_hints(protocol, SolverHints(proof.clauses, uses))
@@ -276,6 +277,8 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
 
     yield Strategy("checking that the encoding supports the spec", own_clauses.stop_if_hopeless)
     yield Strategy("trying the spec's own clauses", own_clauses.try_own_invariant, own_clauses.has_own_invariant)
+    yield Strategy("applying the theorem about membership change", try_theorem, changes_members)
+    yield Strategy("adding the spec's own clauses", add_own_clauses, lambda _: bool(attempts.reduced), search_deadline)
     yield Strategy(
         "checking that the search supports the spec", searches.check_searchable, searches.has_variable_arithmetic
     )
@@ -343,6 +346,7 @@ def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None
     proof = attempts.best if isinstance(result, Reason) else result
     assert proof is not None  # Otherwise the last strategy would have applied.
     proof = max(proof, attempts.own or proof, key=count_proved_sizes)
+    proof = proof if proof.proved else replace(proof, reduced=attempts.reduced)
     return replace(proof, search_limits=tuple(attempts.limits), is_searchable=attempts.is_searchable)
 
 

@@ -10,6 +10,7 @@ from oneleader.modelcheck.proof.counters.rewrite import Rewriting
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.recovery.schedule import RecoveryProof
 from oneleader.modelcheck.proof.scope import Assumptions, expand_size, make_proof_setting
 from oneleader.modelcheck.proof.size_problem import SizeProof
@@ -84,6 +85,11 @@ class Proof:
     def ignored_counters(self) -> tuple[VoteCounter, ...]:
         """The counters whose tests are assumed to have any outcome."""
         return () if self.counters is None else self.counters.rewriting.ignored
+
+    @property
+    def uses_membership_theorem(self) -> bool:
+        """Whether `one_leader_per_token` follows from the model of membership change, and not from the invariant."""
+        return MEMBERSHIP_THEOREM in self.clauses
 
     @property
     def is_certifiable(self) -> bool:

@@ -15,6 +15,7 @@ from functools import lru_cache, partial
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.scheduler import Reason
 from oneleader.modelcheck.proof.attempts import Attempts, list_open_goals, list_restricted_groups, make_setting
+from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list_step_goals
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.atom import make_sample
@@ -28,11 +29,12 @@ from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_m
 from oneleader.modelcheck.proof.inference.search import SAMPLED_SIZES, Invariant, InvariantSearch, SourceFactory
 from oneleader.modelcheck.proof.inference.small_world import SmallWorld
 from oneleader.modelcheck.proof.inference.templates.template_clauses import TemplateClauses
-from oneleader.modelcheck.proof.inferred_clauses import phrase_invariant
+from oneleader.modelcheck.proof.inferred_clauses import append_clauses, phrase_invariant
 from oneleader.modelcheck.proof.majorities import declare_majorities
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_weakest_network
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import Assumptions, find_singleton_kinds
+from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Arithmetic, Constant, Protocol
@@ -87,7 +89,8 @@ class Search:
             UnprovableError: The search does not support the spec.
             OutOfTimeError: The search has used up its time.
         """
-        protocol = _drop_delay(declare_majorities(attempts.protocol))
+        known = () if attempts.theorem is None else attempts.theorem.declarations
+        protocol = _drop_delay(declare_majorities(append_clauses(attempts.protocol, known)))
         without = self.assumptions.without
         if self.effort is not None and _relies_on_lease(protocol, attempts.assumptions):
             return
@@ -105,6 +108,8 @@ class Search:
             # The messages have no age, but the `delay` still limits some timers of their senders.
             recorded = replace(add_backers(settings[FIRST_SIZE].protocol), timing=attempts.protocol.timing)
             settings = {size: replace(item, protocol=recorded) for size, item in settings.items()}
+        if attempts.theorem is not None:
+            settings = {size: _omit_unique_leader(item) for size, item in settings.items()}
         search = InvariantSearch(self.description, source, settings, find_singleton_kinds(protocol), search_run)
         invariant = search.find_invariant()
         if invariant is None and search.violated is not None:
@@ -171,6 +176,11 @@ def plan_searches(protocol: Protocol, assumptions: Assumptions) -> list[Search]:
     return [*short, replace(frames, time_share=FALLBACK_TIME_SHARE), *longer]
 
 
+def _omit_unique_leader(setting: Setting) -> Setting:
+    names = {claim.name for claim in list_state_goals(setting)} | {claim.name for claim in list_step_goals(setting)}
+    return replace(setting, goals=frozenset(names) - {ONE_LEADER_PER_TOKEN})
+
+
 def _drop_delay(protocol: Protocol) -> Protocol:
     """Remove the age of messages. No clause can mention it, and what holds for any delay holds for a limit."""
     return protocol if protocol.timing is None else replace(protocol, timing=replace(protocol.timing, delay=None))
@@ -204,7 +214,7 @@ def _choose_repair(proof: Proof, invariant: Invariant) -> tuple[int, frozenset[P
         return None
     smallest = min(failed, key=lambda size: size.size or math.inf)
     names = list_open_goals((smallest,))
-    parts = (part for name, part in zip(proof.clauses, invariant.parts, strict=True) if name in names)
+    parts = (part for name, part in zip(proof.clauses, invariant.parts, strict=False) if name in names)
     return min(smallest.size or LARGER_SIZE, SAMPLED_SIZES[-1]), frozenset((*parts, *map(Goal, names)))
 
 

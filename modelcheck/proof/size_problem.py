@@ -9,6 +9,7 @@ from functools import cached_property
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.obligations import (
     Obligation,
+    ObligationFile,
     Uses,
     build_invariant,
     build_obligations,
@@ -16,20 +17,11 @@ from oneleader.modelcheck.proof.encode.obligations import (
 )
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, apply_theorem, build_theorem_files
 from oneleader.modelcheck.proof.solvers import UNSAT, open_z3_pool, strip_push_pop, z3_answers
 from oneleader.modelcheck.semantics.properties import QUORUMS_INTERSECT, find_disjoint_quorums
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import PropertyKind, Protocol
-
-
-@immutable
-class ObligationFile:
-    """An obligation as an SMT-LIB script. `goals` names its queries, in order."""
-
-    name: str
-    title: str
-    text: str
-    goals: tuple[str, ...]
 
 
 @immutable
@@ -85,7 +77,12 @@ class SizeProof:
 def build_size_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
     """Build the obligations of one size, except those about quorums. Raises UnprovableError."""
     quantified = replace(setting, quantified=True)
-    return build_obligations(quantified, build_invariant(quantified, clauses))
+    return _build_obligations(quantified, clauses)
+
+
+def _build_obligations(setting: Setting, clauses: tuple[str, ...]) -> tuple[Obligation, ...]:
+    obligations = build_obligations(setting, build_invariant(setting, clauses))
+    return tuple(apply_theorem(setting, obligations)) if MEMBERSHIP_THEOREM in clauses else obligations
 
 
 def render_obligation_files(
@@ -116,10 +113,9 @@ class SizeProblem:
 
     @cached_property
     def quorums(self) -> tuple[ObligationFile, ...]:
-        return tuple(
-            ObligationFile(name, title, text, (QUORUMS_INTERSECT,))
-            for name, title, text in build_quorum_obligations(self.setting)
-        )
+        """The obligations that do not depend on the invariant."""
+        files = (ObligationFile(*parts, (QUORUMS_INTERSECT,)) for parts in build_quorum_obligations(self.setting))
+        return (*files, *(build_theorem_files() if MEMBERSHIP_THEOREM in self.clauses else ()))
 
     @cached_property
     def obligations(self) -> tuple[Obligation, ...]:
@@ -133,8 +129,7 @@ class SizeProblem:
         """The obligations with small quantifiers expanded, which makes counterexamples easier to find."""
         if self.setting.any_number:
             return {obligation.name: obligation for obligation in self.obligations}
-        expanded = build_obligations(self.setting, build_invariant(self.setting, self.clauses))
-        return {obligation.name: obligation for obligation in expanded}
+        return {obligation.name: obligation for obligation in _build_obligations(self.setting, self.clauses)}
 
     @property
     def has_many_messages(self) -> bool:

@@ -12,11 +12,12 @@ from oneleader.modelcheck.proof.encode.obligations import (
     CORE_NAME_PREFIX,
     EVERYWHERE_SUFFIX,
     Obligation,
+    ObligationFile,
     Uses,
 )
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import describe_sizes
-from oneleader.modelcheck.proof.size_problem import ObligationFile, ObligationResult, SizeProblem, SizeProof
+from oneleader.modelcheck.proof.size_problem import ObligationResult, SizeProblem, SizeProof
 from oneleader.modelcheck.proof.solver_queue import Solution, SolverQueue, pad_answers
 from oneleader.modelcheck.proof.solvers import UNDECIDED, UNSAT, extract_query, strip_push_pop
 from oneleader.modelcheck.proof.unsat_core import find_needed_hypotheses

@@ -157,7 +157,9 @@ def check_runtime_support(protocol: Protocol) -> RuntimeSupport:
     """Check which of the runtime's guarantees hold for a spec. Raises MissingSolverError."""
     unmet = {result.guarantee: result.unmet for result in prove_guarantees(protocol, with_models=False)}
     roles = find_election_roles(protocol) if unmet.get(Guarantee.REJOIN) == "" else None
-    return RuntimeSupport(unmet.get(Guarantee.EXCLUSIVE, ""), None if roles is None else (roles.term, roles.vote))
+    return RuntimeSupport(
+        unmet.get(Guarantee.EXCLUSIVE, ""), None if roles is None or roles.vote is None else (roles.term, roles.vote)
+    )
 
 
 def _describe_difference(difference: Difference) -> str:

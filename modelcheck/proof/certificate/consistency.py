@@ -13,6 +13,7 @@ from oneleader.modelcheck.proof.certificate.manifest import CertificateContents,
 from oneleader.modelcheck.proof.certificate.write import MANIFEST, digest, render_report, without_to_json
 from oneleader.modelcheck.proof.encode.obligations import list_state_properties
 from oneleader.modelcheck.proof.inferred_clauses import INFERRED_HEADING, USER_CLAUSES_HEADING
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.scope import ANY, describe_sizes, find_singleton_kinds
 from oneleader.modelcheck.proof.solvers import UNSAT
 from oneleader.modelcheck.proof.statements import describe_claims_under, list_unproved_claims
@@ -182,7 +183,7 @@ def _verify_proved_sizes(group: ClaimGroup, whole: Protocol) -> Iterator[str]:
     """Check that the invariant's clauses exist, and that each claimed size has obligations that are all proved."""
     claims, prefix = group.told, group.under
     known = {claim.name for claim in list_state_properties(group.setting(whole, ANY))}
-    for name in sorted(set(claims.invariant) - known):
+    for name in sorted(set(claims.invariant) - known - {MEMBERSHIP_THEOREM}):
         yield f"{prefix}the invariant names `{name}`, which the spec does not define under these faults"
     listed_sizes = {size.size for size in claims.sizes}
     yield from (

@@ -23,11 +23,11 @@ from oneleader.modelcheck.proof.certificate.drup import ProofError, check_refuta
 from oneleader.modelcheck.proof.certificate.manifest import ClaimedSize, ClaimGroup, Manifest
 from oneleader.modelcheck.proof.certificate.write import digest, iter_propositional_goals
 from oneleader.modelcheck.proof.discharge import discharge
-from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
+from oneleader.modelcheck.proof.encode.obligations import Obligation, ObligationFile, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.scope import ANY
-from oneleader.modelcheck.proof.size_problem import ObligationFile, render_obligation_files
+from oneleader.modelcheck.proof.size_problem import render_obligation_files
 from oneleader.modelcheck.proof.solvers import UNSAT, cvc5_answers, cvc5_proofs, cvc5_version
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol

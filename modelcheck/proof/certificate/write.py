@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.layers.claims import describe_claim, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, build_guarantee_obligations
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT, build_theorem_files
 from oneleader.modelcheck.proof.parallel import map_forked
 from oneleader.modelcheck.proof.recovery.claims import DISCLAIMER, describe_recovery
 from oneleader.modelcheck.proof.recovery.extend import instantiate
@@ -300,6 +301,7 @@ def _build_refutations(
     setting = proof.setting(size.size)
     if not contents.refutations:
         scripts = [answer.file for answer in size.answers if answer.file.goals != (QUORUMS_INTERSECT,)]
+        scripts = [script for script in scripts if script not in build_theorem_files()]
         names = [f"{script.name}.{goal}" for script in scripts for goal in script.goals if _is_propositional(setting)]
         return {}, dict.fromkeys(names, "no refutation was requested")
     goals = tuple(iter_propositional_goals(setting, proof.clauses, size.uses))
@@ -416,7 +418,7 @@ def _list_proved_sizes(part: dict[str, Any]) -> list[str]:
 
 def _render_group(part: dict[str, Any], heading: str) -> list[str]:
     """Render the properties, the invariant and the obligations of one group."""
-    clauses = ", ".join(f"`{name}`" for name in part["invariant"])
+    clauses = ", ".join(f"`{name}`" for name in part["invariant"] if name != MEMBERSHIP_THEOREM)
     measured = all("seconds" in obligation for size in part["sizes"] for obligation in size["obligations"])
     lines = [
         f"## {heading}",
@@ -426,6 +428,7 @@ def _render_group(part: dict[str, Any], heading: str) -> list[str]:
         "## The invariant",
         "",
         *([f"The inductive invariant is in `proof.elect`. Its clauses are {clauses}."] if clauses else []),
+        *([f"In addition, {THEOREM_TEXT}."] if MEMBERSHIP_THEOREM in part["invariant"] else []),
         "The encoding's well-formedness conditions (types, queue positions) are proved as part of the invariant.",
         "",
         "## Obligations",

@@ -8,6 +8,7 @@ from itertools import product
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import ballots, logic
+from oneleader.modelcheck.proof.encode.member_majorities import encode_majority
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -31,6 +32,7 @@ from oneleader.modelcheck.proof.encode.values import (
     read_variable,
     unify_sorts,
 )
+from oneleader.modelcheck.proof.majorities import match_majority_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
@@ -195,6 +197,12 @@ def _read(expression: ir.Read, scope: Scope) -> Symbolic:
 
 
 def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
+    setting = scope.setting
+    majority = match_majority_of(setting.protocol, expression) if setting.any_number else None
+    if majority is not None and kind_of(majority.counted.type) not in setting.processes:
+        sets = (as_members(encode_expression(part, scope)) for part in (majority.counted, majority.electorate))
+        holds = encode_majority(setting, *sets)
+        return logic.negation(holds) if majority.is_negated else holds
     left, right = encode_expression(expression.left, scope), encode_expression(expression.right, scope)
     if expression.comparison in (ir.Comparison.EQUAL, ir.Comparison.DIFFERENT):
         equality = encode_equal_values(scope.setting, left, right)

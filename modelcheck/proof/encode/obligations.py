@@ -35,6 +35,7 @@ from oneleader.modelcheck.proof.encode.claims import (
 )
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import number as literal
+from oneleader.modelcheck.proof.encode.member_majorities import list_kinds_with_majorities
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view, process_sort
 from oneleader.modelcheck.proof.encode.smtlib import (
     Printer,
@@ -80,6 +81,16 @@ class Obligation:
     unit: Unit | None
     goals: tuple[Goal, ...]
     functions: tuple[tuple[str, tuple[str, ...], str], ...] = ()
+
+
+@immutable
+class ObligationFile:
+    """An obligation as an SMT-LIB script. `goals` names its queries, in order."""
+
+    name: str
+    title: str
+    text: str
+    goals: tuple[str, ...]
 
 
 @immutable
@@ -439,12 +450,13 @@ class _Summary(NamedTuple):
     size: int
     largest_literal: int
     kinds_with_ballots: tuple[str, ...]
+    kinds_with_majorities: tuple[str, ...]
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
 def _summarize(formula: logic.Term) -> _Summary:
     parts = list(logic.subterms(formula))
-    return _Summary(len(parts), largest_literal(parts), kinds_with_ballots(parts))
+    return _Summary(len(parts), largest_literal(parts), kinds_with_ballots(parts), list_kinds_with_majorities(parts))
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
@@ -455,9 +467,10 @@ def render_declarations(setting: Setting, obligation: Obligation, cache: dict[ob
     summaries = [_summarize(term) for term in terms]
     literals = max((summary.largest_literal for summary in summaries), default=0) if setting.any_number else 0
     kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
-    key = ("declarations", literals, kinds)
+    electorates = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_majorities}))
+    key = ("declarations", literals, kinds, electorates)
     if key not in cache:
-        cache[key] = render_preamble(setting, literals, kinds)
+        cache[key] = render_preamble(setting, literals, kinds, electorates)
     return cache[key]
 
 

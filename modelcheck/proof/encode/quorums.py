@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from oneleader.modelcheck.proof.encode.counted_quorums import (
@@ -12,17 +12,19 @@ from oneleader.modelcheck.proof.encode.counted_quorums import (
 )
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition
 from oneleader.modelcheck.proof.encode.logic import BOOL, NUMBER, Term, apply, subterms
+from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.set_counts import CountTranslator
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, quorum_kinds
 from oneleader.modelcheck.proof.encode.values import from_columns
+from oneleader.modelcheck.proof.majorities import match_majority_of
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
 from oneleader.spec.own_quorum import find_local_quorum
 from oneleader.spec.show import show
-from oneleader.spec.traversal import walk_with_callees
-from oneleader.spec.types import ProcessType
+from oneleader.spec.traversal import contains_node, find_nodes, inline_definitions, walk_with_callees
+from oneleader.spec.types import ProcessType, kind_of
 
 # Obligations ---------------------------------------------------------------------------------------------------------
 
@@ -30,7 +32,7 @@ from oneleader.spec.types import ProcessType
 def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
     """Return the obligations about quorums. Raises UnprovableError."""
     _reject_local_quorum(setting)
-    files: list[QuorumObligation] = []
+    files = list(_list_member_majorities(setting))
     for kind, definition in quorum_definitions(setting.model):
         size = setting.size[kind]
         if size is not None:
@@ -42,13 +44,23 @@ def build_quorum_obligations(setting: Setting) -> tuple[QuorumObligation, ...]:
 
 
 def _reject_local_quorum(setting: Setting) -> None:
-    """Reject a quorum that depends on the state of a process, if its members can be any number of processes.
-
-    The encoding for any number has one fixed family of intersecting quorums, and cannot count the members of a set."""
+    """Reject a quorum that depends on the state of a process and counts any number of processes in another way."""
     definition = find_local_quorum(setting.protocol)
     if definition is not None and any(setting.size[kind] is None for kind in quorum_kinds(setting)):
-        reason = "a `quorum` that depends on the state of a process, which can be proved only for fixed sizes"
-        raise UnprovableError(reason, definition.span)
+        for test in find_nodes(inline_definitions(definition.body, setting.protocol), ir.Compare):
+            if contains_node(test, ir.Size) and match_majority_of(setting.protocol, test) is None:
+                reason = "a `quorum` that depends on the state of a process, other than a majority of a set"
+                raise UnprovableError(reason, definition.span)
+
+
+def _list_member_majorities(setting: Setting) -> Iterator[QuorumObligation]:
+    """Yield the lemma behind the axiom of `member_majorities`, if the encoding may need that axiom."""
+    protocol = setting.protocol
+    definitions = tuple(item for item in protocol.definitions if item.name not in setting.quorum_systems)
+    tests = find_nodes(replace(protocol, definitions=definitions), ir.Compare) if setting.any_number else ()
+    majorities = filter(None, (match_majority_of(protocol, test) for test in tests))
+    if any(setting.size[kind_of(majority.counted.type)] is None for majority in majorities):
+        yield QuorumObligation("near-majorities-intersect", NEAR_LEMMA.partition("\n")[0][2:], NEAR_LEMMA)
 
 
 def _build_fixed_size_obligations(

@@ -12,9 +12,17 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
 from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term, at_most, equal
+from oneleader.modelcheck.proof.encode.member_majorities import (
+    IN_ELECTORATE,
+    IN_MAJORITY,
+    build_near_axiom,
+    majority_sort,
+)
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.numbers import compare_without_differences, has_difference
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
+from oneleader.spec.protocol import Neighbour
+from oneleader.spec.traversal import contains_node
 from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of
 
 LINE_WIDTH = 110
@@ -208,11 +216,13 @@ def format_comment(text: str) -> str:
 # Declarations and axioms ---------------------------------------------------------------------------------------------
 
 
-def render_preamble(setting: Setting, literals: int, with_ballots: tuple[str, ...] = ()) -> str:
+def render_preamble(
+    setting: Setting, literals: int, with_ballots: tuple[str, ...] = (), with_majorities: tuple[str, ...] = ()
+) -> str:
     """Render the sorts, the state symbols and the axioms.
 
     `literals` is the largest numeric literal in use, because a total order needs a definition for each one.
-    `with_ballots` lists the process types whose ballots are in use.
+    `with_ballots` and `with_majorities` list the process types whose ballots and majorities of a set are in use.
     """
     lines = [
         *_declare_sorts(setting),
@@ -220,7 +230,11 @@ def render_preamble(setting: Setting, literals: int, with_ballots: tuple[str, ..
         *_declare_rings(setting),
         *_declare_ballots(setting, with_ballots),
     ]
-    lines += [*_declare_quorums(setting), *_declare_payload_sorts(setting)]
+    lines += [
+        *_declare_quorums(setting),
+        *_declare_majorities(setting, with_majorities),
+        *_declare_payload_sorts(setting),
+    ]
     lines.append("\n; a state")
     for symbol in setting.symbols.values():
         arguments: list[Text] = [format_sort(setting, sort) for sort in symbol.arguments]
@@ -281,6 +295,8 @@ def _declare_rings(setting: Setting) -> Iterator[str]:
         yield f"\n; the ring of {kind.name}: a total order; after the last comes the first"
         yield f"(declare-fun {order} ({sort} {sort}) Bool)"
         yield from _axiomatize_total_order(sort, order)
+        if not contains_node(setting.protocol, Neighbour):
+            continue  # These functions would give the solver endless terms to try.
         for name, forward in ((f"successor/{kind.name}", True), (f"predecessor/{kind.name}", False)):
             yield f"(declare-fun {name} ({sort}) {sort})"
             ahead = f"({order} ({name} ?a) ?a)" if forward else f"({order} ?a ({name} ?a))"
@@ -346,6 +362,16 @@ def _declare_quorums(setting: Setting) -> Iterator[str]:
         both = f"(and (member/{first.called} ?p ?a) (member/{second.called} ?p ?b))"
         exists = f"(exists ((?p {process_sort(first.kind)})) {both})"
         yield f"(assert (forall ((?a {first.sort}) (?b {second.sort})) {exists}))"
+
+
+def _declare_majorities(setting: Setting, kinds: tuple[str, ...]) -> Iterator[str]:
+    for kind in kinds:
+        yield f"\n; a set of {kind}s, the electorate, together with a set that is more than half as large"
+        yield f"(declare-sort {majority_sort(kind)} 0)"
+        for relation in (IN_ELECTORATE, IN_MAJORITY):
+            yield f"(declare-fun {relation}{kind} ({process_sort(kind)} {majority_sort(kind)}) Bool)"
+        yield f"; majorities of two electorates that differ by at most one {kind} have a {kind} in common"
+        yield Printer(setting).render_assertion(build_near_axiom(kind)).rstrip()
 
 
 def _declare_payload_sorts(setting: Setting) -> Iterator[str]:

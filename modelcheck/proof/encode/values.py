@@ -239,6 +239,9 @@ def in_set(process: logic.Term, term: logic.Term) -> logic.Term:
 def from_columns(setting: Setting, given: tuple[logic.Term, ...], type_: Type) -> Symbolic:
     match type_:
         case SetType(ProcessType(kind)) if kind not in setting.processes:
+            if given[0].operator == "described":  # The set is being sent, so `encode_columns` has built it.
+                element, inside = given[0].arguments
+                return Members(kind, lambda process: logic.substitute(inside, {element: process}))
             return Members(kind, lambda process: in_set(process, given[0]))
         case OptionType(ProcessType(kind)) if kind not in setting.processes:
             return Members(kind, lambda process: logic.conjunction((given[0], logic.equal(process, given[1]))))

@@ -113,6 +113,13 @@ def larger(left: Value, right: Value) -> Value:
     return choose(left >= right, left, right)
 
 
+def precedes(left: Sequence[Value], right: Sequence[Value]) -> Value:
+    """Return whether one tuple of numbers comes before another in lexicographic order."""
+    if not left:
+        return False
+    return any_of(left[0] < right[0], all_of(same(left[0], right[0]), precedes(left[1:], right[1:])))
+
+
 class Universe(Protocol):
     """The elements of each sort, over which formulas quantify."""
 

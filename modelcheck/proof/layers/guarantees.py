@@ -5,38 +5,38 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from enum import Enum
-from functools import lru_cache, reduce
+from functools import lru_cache
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.counted_quorums import build_intersection_obligation, build_majority_obligation
-from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, render_obligation
+from oneleader.modelcheck.proof.encode.member_majorities import NEAR_LEMMA
+from oneleader.modelcheck.proof.encode.obligations import Goal, Obligation, ObligationFile, render_obligation
 from oneleader.modelcheck.proof.encode.quorums import build_quorum_obligations
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, process_sort
 from oneleader.modelcheck.proof.encode.steps import encode_steps
-from oneleader.modelcheck.proof.encode.units import Unit
+from oneleader.modelcheck.proof.encode.units import Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, at_most_one
 from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
-from oneleader.modelcheck.proof.layers.model import Model, build_model_obligations
+from oneleader.modelcheck.proof.layers.membership_obligations import MembershipStep, is_stamped_consistently
+from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, find_membership_roles
+from oneleader.modelcheck.proof.layers.model import Model, build_model_obligations, make_lemma
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
-from oneleader.modelcheck.proof.layers.roles import UnmetError, find_election_roles, find_membership_roles
+from oneleader.modelcheck.proof.layers.roles import UnmetError, find_election_roles
 from oneleader.modelcheck.proof.layers.spec_obligations import (
     Obligations,
-    is_stamped_consistently,
     require_election,
-    require_membership,
     require_token_order,
 )
 from oneleader.modelcheck.proof.layers.spec_step import NodeState, SpecStep
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
-from oneleader.modelcheck.proof.size_problem import ObligationFile
 from oneleader.modelcheck.proof.solvers import UNSAT, SolverResponse, open_z3_pool, z3_answers
 from oneleader.modelcheck.semantics.model import StepKind
 from oneleader.spec.environment import StateLoss, find_state_losses
 from oneleader.spec.founders import find_founder_variables
 from oneleader.spec.immutable import immutable
 from oneleader.spec.own_quorum import find_local_quorum
-from oneleader.spec.protocol import Fault, FaultKind, Protocol
+from oneleader.spec.protocol import Expression, Fault, FaultKind, Protocol, Read
 
 MAX_CHANGING_SIZE = 5
 """The most nodes, members or not, for which the steps of a spec with changing members are checked."""
@@ -52,13 +52,6 @@ DRIFT_LEMMA = """; clocks whose rates are within 1 +- drift differ by at most th
 (declare-const ratio Real) (declare-const least Real) (declare-const fast Real) (declare-const slow Real)
 (assert (and (<= 1 ratio) (<= least slow) (<= fast (* ratio least))))
 (assert (not (<= fast (* ratio slow))))
-(check-sat)
-"""
-NEAR_LEMMA = """; majorities of two sets that differ by at most one node intersect
-(set-logic ALL)
-; The smaller set has n nodes, and the larger one has `extra` more. The majorities have a and b of the n nodes.
-(declare-const n Int) (declare-const extra Int) (declare-const a Int) (declare-const b Int)
-(assert (and (<= 0 extra) (<= extra 1) (> (* 2 a) n) (> (* 2 (+ b extra)) (+ n extra)) (<= (+ a b) n)))
 (check-sat)
 """
 
@@ -162,18 +155,13 @@ def _build_general_obligations(protocol: Protocol, guarantee: Guarantee) -> Iter
     """Yield the obligations that do not mention the spec."""
     models: tuple[Model, ...] = (Rejoin(),)
     if guarantee is Guarantee.EXCLUSIVE:
-        yield _make_lemma("drift", DRIFT_LEMMA)
+        yield make_lemma("drift", DRIFT_LEMMA)
         models = (Lease(),)
         if _changes_members(protocol):
-            yield _make_lemma("near-majorities", NEAR_LEMMA)
+            yield make_lemma("near-majorities", NEAR_LEMMA)
             models = LeaseTiming(), Reconfiguration()
     for model in models:
         yield from build_model_obligations(model)
-
-
-def _make_lemma(name: str, script: str) -> ObligationFile:
-    title = script.partition("\n")[0].removeprefix("; ")
-    return ObligationFile(name, title, script, (title,))
 
 
 def _build_spec_obligations(
@@ -200,25 +188,26 @@ def _build_size_obligations(setting: Setting, guarantee: Guarantee, prefix: str)
     protocol = setting.protocol
     assert protocol.leader is not None
     kind = protocol.leader.kind
-    is_changing = _changes_members(protocol)
-    election = find_election_roles(protocol) if is_changing or guarantee is Guarantee.REJOIN else None
-    membership = None
-    if election is not None and guarantee is Guarantee.REJOIN:
-        durable = {
-            variable.name for variable in protocol.kind(kind).variables if variable.durable and not variable.given
-        }
-        if is_changing or durable != {election.term, election.vote}:
+    election = membership = None
+    if guarantee is Guarantee.REJOIN:
+        election = find_election_roles(protocol)
+        durable = {item.name for item in protocol.kind(kind).variables if item.durable and not item.given}
+        if _changes_members(protocol) or durable != {election.term, election.vote}:
             raise UnmetError("the members are fixed, and only the term and the vote are durable")
-    elif election is not None:
-        membership = find_membership_roles(protocol, election)
+    elif _changes_members(protocol):
+        membership = _find_leased_membership(protocol)
+        election = membership.election
 
     def require(step: SpecStep) -> Obligations:
         if guarantee is Guarantee.EXCLUSIVE:
             yield from require_token_order(step)
-        if election is not None:
-            yield from require_election(step, election)
-            if membership is not None:
-                yield from require_membership(step, election, membership)
+        if membership is not None:
+            yield from MembershipStep(step, membership).require_lease()
+            yield from MembershipStep(step, membership).require_change()
+        elif election is not None and election.vote is not None:
+            yield from require_election(
+                step, election, (step.before.nodes(election.vote), step.after.nodes(election.vote))
+            )
 
     cache: dict[object, str] = {}
 
@@ -233,10 +222,10 @@ def _build_size_obligations(setting: Setting, guarantee: Guarantee, prefix: str)
     for index, unit in enumerate(encode_steps(setting, base_view(setting)), 1):
         if unit.actor != kind:
             continue
-        step = SpecStep(setting, unit)
+        step = SpecStep(setting, unit, None if membership is None else membership.members)
         required = (Goal("requirement", f"{text} ({_locate(unit)})", formula) for text, formula in require(step))
         hypotheses = []
-        if election is not None:
+        if election is not None and election.vote is not None:
             vote = Members(kind, step.before.nodes(election.vote))
             hypotheses.append(Goal("type", "the vote is one node or none", at_most_one(setting, vote)))
         if membership is not None:
@@ -268,22 +257,26 @@ def _build_quorum_obligations(setting: Setting, guarantee: Guarantee, prefix: st
         yield ObligationFile(f"{prefix}-{name}", title, script, (title,))
 
 
-def _require_own_majority(setting: Setting, members: str, prefix: str) -> Obligation:
-    kind = setting.protocol.kinds[0].name
-    state = NodeState(setting, base_view(setting), kind)
-    is_member = state.nodes(members)
+def _find_leased_membership(protocol: Protocol) -> MembershipRoles:
+    """Return the roles of a spec whose members the runtime can read. Raises UnmetError."""
+    roles = find_membership_roles(protocol)
+    founders = [variable.name for variable in find_founder_variables(protocol)]
+    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
+    zeros = {variable.name for variable in durable if variable.initial == 0}
+    has_members = isinstance(roles.members, Read) and [roles.members.variable] == founders
+    if not has_members or not zeros >= {roles.election.term, roles.config_term, roles.version}:
+        raise UnmetError("the members start as `founders`, and their term and version as 0")
+    return roles
+
+
+def _require_own_majority(setting: Setting, members: Expression, prefix: str) -> Obligation:
+    kind, view = setting.protocol.kinds[0].name, base_view(setting)
 
     def is_chosen(node: logic.Term) -> logic.Term:
         return logic.apply("chosen", logic.BOOL, node)
 
-    def count(holds: Callable[[logic.Term], logic.Term], weight: int) -> logic.Term:
-        terms = (logic.choice(holds(node), logic.number(weight), logic.number(0)) for node in setting.processes[kind])
-        return reduce(lambda left, right: logic.arithmetic("+", left, right), terms)
-
-    is_majority = logic.less(
-        count(is_member, 1), count(lambda node: logic.conjunction((is_member(node), is_chosen(node))), 2)
-    )
+    is_quorum, is_majority = (NodeState(setting, view, kind, members=of).is_quorum(is_chosen) for of in (None, members))
     title = "every quorum is a majority of the node's members"
-    goal = Goal("requirement", title, logic.implication(state.is_quorum(is_chosen), is_majority))
-    functions = (("chosen", (process_sort(kind),), logic.BOOL), (state.me.name, (), process_sort(kind)))
+    goal = Goal("requirement", title, logic.implication(is_quorum, is_majority))
+    functions = (("chosen", (process_sort(kind),), logic.BOOL), (actor_term(kind).name, (), process_sort(kind)))
     return Obligation(f"{prefix}-majority", title, (), None, (goal,), functions)

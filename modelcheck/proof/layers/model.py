@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from typing import ClassVar
 
+from oneleader.modelcheck.proof.encode.obligations import ObligationFile
 from oneleader.modelcheck.proof.layers.formulas import (
     BOOL,
     INT,
@@ -24,7 +25,6 @@ from oneleader.modelcheck.proof.layers.formulas import (
     render,
     same,
 )
-from oneleader.modelcheck.proof.size_problem import ObligationFile
 from oneleader.modelcheck.proof.solvers import BEGIN, END
 
 Signature = Mapping[str, tuple[str, ...]]
@@ -156,6 +156,12 @@ def build_model_obligations(model: Model) -> Iterator[ObligationFile]:
     title = "the invariant implies the claims"
     hints = partial(model.hints, before, "", ())
     yield _write_script(model, "claims", title, assumed, [], model.claims(before), hints)
+
+
+def make_lemma(name: str, script: str) -> ObligationFile:
+    """Return the obligation of a script with one query, whose first line is a comment that states it."""
+    title = script.partition("\n")[0].removeprefix("; ")
+    return ObligationFile(name, title, script, (title,))
 
 
 def _write_script(

@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.layers.formulas import (
     implies,
     larger,
     negate,
+    precedes,
     same,
 )
 from oneleader.modelcheck.proof.layers.model import Hint, Model, Signature, State, Step
@@ -394,4 +395,4 @@ class Reconfiguration(Model):
 
 
 def _is_at_most(left: Stamp, right: Stamp) -> Value:
-    return any_of(left[0] < right[0], all_of(same(left[0], right[0]), left[1] <= right[1]))
+    return negate(precedes(right, left))

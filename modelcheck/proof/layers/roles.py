@@ -14,6 +14,9 @@ from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NatType, OptionType, ProcessType, SetType
 
+Flags = tuple[tuple[int, bool], ...]
+"""The positions and values of some Boolean arguments of a message."""
+
 
 class UnmetError(Exception):
     """A spec does not meet an obligation. The message states the obligation as a short clause."""
@@ -21,24 +24,17 @@ class UnmetError(Exception):
 
 @immutable
 class ElectionRoles:
-    """The names of the variables for the term, the vote and the voters, and of the message that carries a vote."""
+    """The names of the variables for the term, the vote and the voters, and of the message that carries a vote.
+
+    Only a `ballot` with the given `flags` grants a vote.
+    """
 
     term: str
-    vote: str
+    vote: str | None
     voters: str
     ballot: str
     is_candidate: ir.Expression
-
-
-@immutable
-class MembershipRoles:
-    """The variables that hold a configuration, and the messages that publish one and that ask for a vote."""
-
-    members: str
-    config_term: str
-    version: str
-    heartbeat: str
-    request: str
+    flags: Flags = ()
 
 
 def find_election_roles(protocol: Protocol) -> ElectionRoles:
@@ -54,7 +50,7 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
         raise UnmetError("the token is a durable term that starts at 0")
     if len(votes) != 1:
         raise UnmetError("exactly one durable variable holds the vote")
-    if (leading := _match_role_test(_expand(protocol, leader.condition))) is not None:
+    if (leading := match_role_test(expand_call(protocol, leader.condition))) is not None:
         for handler in protocol.handlers:
             nodes = list(_walk_handler(protocol, handler))
             if not isinstance(handler.event, ir.OnMessage) or not any(_assigns(node, *leading) for node in nodes):
@@ -63,7 +59,7 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
                 node
                 for node in nodes
                 if isinstance(node, ir.Compare | ir.OneOf)
-                and (test := _match_role_test(node))
+                and (test := match_role_test(node))
                 and test[0] == leading[0]
                 and test != leading
             ]
@@ -84,25 +80,8 @@ def find_election_roles(protocol: Protocol) -> ElectionRoles:
 
 def find_token_variable(protocol: Protocol) -> str:
     """Return the variable that is the leader's token, or an empty string if the token is another expression."""
-    token = None if protocol.leader is None else _expand(protocol, protocol.leader.token)
+    token = None if protocol.leader is None else expand_call(protocol, protocol.leader.token)
     return token.variable if isinstance(token, ir.Read) else ""
-
-
-def find_membership_roles(protocol: Protocol, election: ElectionRoles) -> MembershipRoles:
-    """Return the roles of a membership change in the style of `members.elect`. Raises UnmetError."""
-    assert protocol.leader is not None
-    assert protocol.leader.confirmed_by is not None
-    durable = [variable for variable in protocol.kinds[0].variables if variable.durable and variable.given is None]
-    members = [variable.name for variable in durable if variable.founders]
-    numbers = {variable.name for variable in durable if isinstance(variable.type, NatType) and variable.initial == 0}
-    numbers.remove(election.term)
-    acknowledgement = protocol.message(protocol.leader.confirmed_by.message)
-    versions = numbers & {name for name, _ in acknowledgement.parameters}
-    heartbeats, requests = list_answered(protocol, acknowledgement.name), list_answered(protocol, election.ballot)
-    requests = [name for name in requests if numbers <= dict(protocol.message(name).parameters).keys()]
-    if (len(members), len(numbers), len(versions), len(heartbeats), len(requests)) != (1, 2, 1, 1, 1):
-        raise UnmetError("changing members have a term and a version, as in the spec `production_members`")
-    return MembershipRoles(members[0], (numbers - versions).pop(), versions.pop(), heartbeats[0], requests[0])
 
 
 def list_answered(protocol: Protocol, answer: str) -> list[str]:
@@ -124,40 +103,38 @@ def find_heartbeat_timer(protocol: Protocol) -> ir.Timer | None:
     return min(timers, key=lambda timer: timer.high, default=None)
 
 
-def find_parameter(protocol: Protocol, message: str, variable: str, *, is_token: bool = False) -> int:
-    """Return the position of the parameter that is named after a variable. Raises UnmetError.
+def find_token_parameter(protocol: Protocol, message: str) -> int:
+    """Return the position of the token in a message. Raises UnmetError.
 
-    A token may also be the argument for which the spec sends the variable, or else the first natural number.
+    It is the parameter that is named after the token's variable, or the argument for which the spec sends that
+    variable, or else the first natural number.
     """
-    parameters = protocol.message(message).parameters
-    positions = [index for index, (name, _) in enumerate(parameters) if name == variable]
-    if is_token:
-        guesses = *positions, *_list_positions_sent(protocol, message, variable), *range(len(parameters))
-        positions = [index for index in guesses if isinstance(parameters[index][1], NatType)]
-    else:
-        positions = [index for index in positions if parameters[index][1] == protocol.kinds[0].variable(variable).type]
-    if not positions:
-        raise UnmetError(f"`{message}` carries {'the token' if is_token else f'`{variable}`'}")
-    return positions[0]
+    variable, parameters = find_token_variable(protocol), protocol.message(message).parameters
+    named = (index for index, (name, _) in enumerate(parameters) if name == variable)
+    guesses: list[int] = [*named, *list_positions_sent(protocol, message, variable), *range(len(parameters))]
+    for index in guesses:
+        if isinstance(parameters[index][1], NatType):
+            return index
+    raise UnmetError(f"`{message}` carries the token")
 
 
-def _list_positions_sent(protocol: Protocol, message: str, variable: str) -> Iterator[int]:
+def list_positions_sent(protocol: Protocol, message: str, variable: str) -> Iterator[int]:
     """Yield each position at which a statement sends the value of a variable in a message."""
     for node in walk_nodes((protocol.handlers, protocol.procedures)):
         if isinstance(node, ir.Send | ir.Broadcast) and node.message == message:
             for index, argument in enumerate(node.arguments):
-                if isinstance(value := _expand(protocol, argument), ir.Read) and value.variable == variable:
+                if isinstance(value := expand_call(protocol, argument), ir.Read) and value.variable == variable:
                     yield index
 
 
-def _expand(protocol: Protocol, expression: ir.Expression) -> ir.Expression:
+def expand_call(protocol: Protocol, expression: ir.Expression) -> ir.Expression:
     """Replace a call of a definition without parameters by its body."""
     while isinstance(expression, ir.Apply) and not expression.arguments:
         expression = protocol.definition(expression.definition).body
     return expression
 
 
-def _match_role_test(node: object) -> tuple[str, object] | None:
+def match_role_test(node: object) -> tuple[str, object] | None:
     """Return the variable and the value of a test such as `role == leader`."""
     match node:
         case (

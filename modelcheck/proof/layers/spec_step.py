@@ -4,9 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_is_quorum, encode_leadership
+from oneleader.modelcheck.proof.encode.expressions import (
+    Scope,
+    encode_condition,
+    encode_expression,
+    encode_is_quorum,
+    encode_leadership,
+    quantify_with_expansion,
+)
 from oneleader.modelcheck.proof.encode.logic import FALSE, Term, conjunction, disjunction, equal, implication
-from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
+from oneleader.modelcheck.proof.encode.member_majorities import encode_majority
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, fresh_variable
 from oneleader.modelcheck.proof.encode.units import Unit, actor_term
 from oneleader.modelcheck.proof.encode.values import Members, Symbolic, as_members, as_term, from_columns, read_variable
 from oneleader.modelcheck.semantics.model import StepKind
@@ -22,15 +30,35 @@ MessageTest = Callable[[Term, Arguments], Term]
 
 
 class NodeState:
-    """The variables of the acting node in one state. `has_role` is false if they are about to be lost in a restart."""
+    """The variables of a node in one state.
 
-    def __init__(self, setting: Setting, view: View, kind: str, *, has_role: bool = True) -> None:
+    Args:
+        setting: The setting of the spec.
+        view: The state.
+        kind: The process type.
+        me: The node. By default, it is the one that takes the step.
+        members: If given, a quorum is a majority of this set, whatever the spec calls a quorum.
+        has_role: False if the variables are about to be lost in a restart.
+    """
+
+    def __init__(
+        self,
+        setting: Setting,
+        view: View,
+        kind: str,
+        *,
+        me: Term | None = None,
+        members: Expression | None = None,
+        has_role: bool = True,
+    ) -> None:
         self.setting = setting
         self.kind = kind
-        self.me = actor_term(kind)
-        self._view, self._has_role = view, has_role
-        is_leader, self.token = encode_leadership(setting, view, self.me)
-        self.is_leader = is_leader if has_role else FALSE
+        self.me = actor_term(kind) if me is None else me
+        self._view, self._members, self._has_role = view, members, has_role
+        assert setting.protocol.leader is not None
+        _, self.token = encode_leadership(setting, view, self.me)
+        self.is_leader = self.has_role(setting.protocol.leader.condition)
+        """Whether the leader's condition holds, even if the node is down."""
 
     def number(self, variable: str) -> Term:
         return as_term(self._read(variable))
@@ -39,10 +67,24 @@ class NodeState:
         """Return a set variable, or an optional node as a set."""
         return as_members(self._read(variable)).has
 
+    def evaluate(self, nodes: Expression) -> Contains:
+        """Return the value of a set expression over the node's variables."""
+        return as_members(encode_expression(nodes, Scope(self.setting, self._view, self.me, {}))).has
+
+    def has_sent(self, message: str) -> Term:
+        """Return whether a message of this type from the node is in flight."""
+        symbol = self.setting.symbols[f"sent/{message}"]
+        others = tuple(fresh_variable("x", sort) for sort in symbol.arguments[1:])
+        return quantify_with_expansion(self.setting, others, self._view(symbol.name, (self.me, *others)), False)
+
     def has_role(self, test: Expression) -> Term:
         return encode_condition(test, Scope(self.setting, self._view, self.me, {})) if self._has_role else FALSE
 
     def is_quorum(self, nodes: Contains) -> Term:
+        if self._members is not None:
+            is_member = self.evaluate(self._members)
+            counted = Members(self.kind, lambda node: conjunction((is_member(node), nodes(node))))
+            return encode_majority(self.setting, counted, Members(self.kind, is_member))
         members = Members(self.kind, nodes)
         own = find_local_quorum(self.setting.protocol)
         if own is None:
@@ -57,13 +99,13 @@ class NodeState:
 
 
 class SpecStep:
-    """One kind of step of a node, with its states `before` and `after`."""
+    """One kind of step of a node, with its states `before` and `after`. `members` is passed on to both."""
 
-    def __init__(self, setting: Setting, unit: Unit) -> None:
+    def __init__(self, setting: Setting, unit: Unit, members: Expression | None = None) -> None:
         self.setting, self.protocol, self.unit = setting, setting.protocol, unit
         view = base_view(setting)
-        self.before = NodeState(setting, view, unit.actor, has_role=unit.step is not StepKind.RESTART)
-        self.after = NodeState(setting, unit.after(view), unit.actor)
+        self.before = NodeState(setting, view, unit.actor, members=members, has_role=unit.step is not StepKind.RESTART)
+        self.after = NodeState(setting, unit.after(view), unit.actor, members=members)
         event = None if unit.handler is None else unit.handler.event
         self.received = event.message if isinstance(event, OnMessage) else None
 

@@ -138,6 +138,7 @@ def describe_trusted_base(evidence: Evidence) -> Iterator[Fact]:
         "proved": any(result.sizes for result in evidence.believed),
         "guaranteed": bool(evidence.guarantees),
         "counters": evidence.has_rewritten_counters,
+        "members": evidence.uses_membership_theorem,
         "checked": any(True for _ in evidence.explorations),
         "violated": any(result.trace is not None for result in evidence.refuted),
     }

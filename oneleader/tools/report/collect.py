@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from oneleader.modelcheck.base.outcome import Limits
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.recovery.entry_point import ScheduleProver
 from oneleader.modelcheck.render.chart import render_chart
 from oneleader.modelcheck.search.checks import Options, run_check
@@ -96,6 +97,7 @@ def collect_inputs(
         recovery=() if certified is None else certified.claimed.manifest.recovery,
         guarantees=() if certified is None else tuple(entry.name for entry in certified.claimed.manifest.guarantees),
         has_rewritten_counters=certified is not None and certified.claimed.manifest.counters is not None,
+        uses_membership_theorem=certified is not None and MEMBERSHIP_THEOREM in certified.claimed.manifest.invariant,
     )
     measured += () if certified is None else certified.measured
     return ReportInputs(evidence, certified, sections, needed, (*measured, *list_durations(sections)))

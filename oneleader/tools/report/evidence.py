@@ -90,6 +90,7 @@ class Evidence:
         failed: Failures of the generated node in simulated runs that are not runs of the spec.
         guarantees: The guarantees of the runtime that the certificate proves.
         has_rewritten_counters: Whether the certificate's invariant is about a form of the spec without vote counters.
+        uses_membership_theorem: Whether the certificate relies on the model of membership change.
     """
 
     protocol: Protocol
@@ -101,6 +102,7 @@ class Evidence:
     recovery: tuple[RecoveryProof, ...] = ()
     guarantees: tuple[Guarantee, ...] = ()
     has_rewritten_counters: bool = False
+    uses_membership_theorem: bool = False
 
     def has_guarantee(self, guarantee: Guarantee) -> bool:
         return guarantee in self.guarantees and not self.contradicted and not self.failed

@@ -8,6 +8,7 @@ from itertools import product
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
 from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.electorates import build_weakest_test
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
     Fact,
@@ -135,6 +136,8 @@ def _list_numbers(fact: Fact) -> list[ir.Expression]:
 
 def _iter_quorum_tests(protocol: Protocol, owner: ir.Local, voters: ir.Expression) -> Iterator[ir.Expression]:
     """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
+    if (weakest := build_weakest_test(protocol, voters)) is not None:
+        yield weakest
     for definition in protocol.definitions:
         is_predicate = definition.body.type == BOOL and [local.type for local in definition.parameters] == [voters.type]
         if is_predicate and definition.kind in (None, kind_of(owner.type)):

@@ -16,6 +16,7 @@ from oneleader.modelcheck.proof.inference.atom import Sample, make_sample
 from oneleader.modelcheck.proof.inference.clause_source import (
     FIRST_SIZE,
     LARGER_SIZE,
+    SINGLE_PROCESS,
     ClauseSource,
     InvariantPart,
     Rank,
@@ -31,6 +32,7 @@ from oneleader.modelcheck.proof.inference.relational.election_lemmas import (
     iter_quorum_lemmas,
     iter_unique_leader_lemmas,
 )
+from oneleader.modelcheck.proof.inference.relational.electorates import list_electorates
 from oneleader.modelcheck.proof.inference.relational.fact import TABLE_NUMBER_LIMIT, Form, Tables, build_tables
 from oneleader.modelcheck.proof.inference.relational.frames import Clause, Frame, build_frames
 from oneleader.modelcheck.proof.inference.relational.inclusions import find_inclusions
@@ -117,6 +119,8 @@ class FrameClauses(ClauseSource):
             self._effort, self.sizes = CONSENSUS_EFFORT, (*self.sizes, LARGER_SIZE)
         elif list_timer_pairs(protocol) or list_rounds(protocol):
             self._effort = ROUND_EFFORT
+        if list_electorates(protocol):  # The majorities of different electorates differ only at even sizes.
+            self.sizes = (FIRST_SIZE, SINGLE_PROCESS, 2, LARGER_SIZE)
         self.templates = frames = [
             frame
             for frame in build_frames(protocol, has_rounds=self._effort is ROUND_EFFORT)

@@ -1,10 +1,11 @@
 """Execute the models of the runtime's layers on concrete nodes."""
 
 from collections import namedtuple
-from itertools import combinations
+from itertools import combinations, product
 
 from oneleader.modelcheck.proof.layers.formulas import FiniteUniverse
 from oneleader.modelcheck.proof.layers.lease import Lease
+from oneleader.modelcheck.proof.layers.membership import MembershipChange
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
 
@@ -34,6 +35,9 @@ class Run:
                 getattr(self, f"do_{name}")(*arguments)
             else:
                 self.take(name, *arguments)
+        return self.list_false_claims()
+
+    def list_false_claims(self):
         return [name for name, holds in self.model.claims(self.state).items() if not holds]
 
 
@@ -175,3 +179,78 @@ class ReconfigurationRun(Run):
         old = self.state.current(self.sessions[leader])
         self._declare(new := Configuration(members, old.version + 1))
         self.take("change", self.sessions[leader], new, *[self._find_quorum(quorum, old)] * 2)
+
+
+Members = namedtuple("Members", "nodes origin")
+Publication = namedtuple("Publication", "author version configuration")
+Candidacy = namedtuple("Candidacy", "owner token base")
+
+
+class MembershipRun(Run):
+    """Nodes a to f, of which a to d found the cluster. A node stands for its latest session."""
+
+    def __init__(self, flaw=""):
+        first = Publication(Candidacy("", 0, None), 0, Members("abcd", None))
+        self.sorts = {"Node": "abcdef", "Int": range(4), "Session": [first.author], "Publication": [first]}
+        self.sorts |= {"Configuration": [], "Quorum": []}
+        self.sessions = {}
+        self._declare(first.configuration)
+        fixed = {
+            "member": lambda node, quorum: node in quorum.nodes,
+            "quorum_of": lambda quorum: quorum.configuration,
+            "near": lambda one, other: len({*one.nodes} ^ {*other.nodes}) <= 1,
+            "common": lambda one, other: find_common(one.nodes, other.nodes),
+            "token": lambda session: session.token,
+            "base": lambda session: session.base or first,
+            "author": lambda publication: publication.author,
+            "version": lambda publication: publication.version,
+            "configuration": lambda publication: publication.configuration,
+            "origin": lambda configuration: configuration.origin or first,
+            "first": lambda: first,
+            "any_quorum": lambda: self.sorts["Quorum"][0],
+        }
+        super().__init__(MembershipChange(FiniteUniverse(self.sorts), fixed, flaw))
+
+    def list_false_claims(self):
+        """Test the conclusion of the induction, because its steps may all hold in a flawed run."""
+        pairs = product(self.sorts["Session"], repeat=2)
+        return [pair for pair in pairs if not self.model.state_uniqueness(self.state, *pair).holds]
+
+    def _declare(self, members):
+        self.sorts["Configuration"].append(members)
+        self.sorts["Quorum"] += (
+            Quorum(nodes, members) for nodes in list_subsets(members.nodes, len(members.nodes) // 2 + 1)
+        )
+
+    def _find_quorum(self, nodes, publication):
+        assert Quorum(nodes, publication.configuration) in self.sorts["Quorum"]
+        return Quorum(nodes, publication.configuration)
+
+    def do_elect(self, node, token, voters):
+        session = self.sessions[node] = Candidacy(node, token, self.state.held(node))
+        self.sorts["Session"].append(session)
+        self.take("stand", node, session)
+        for voter in voters:
+            self.take("vote", voter, session)
+        self.take("win", session, self._find_quorum(voters, session.base))
+
+    def do_restamp(self, leader):
+        session = self.sessions[leader]
+        self.sorts["Publication"].append(session.base._replace(author=session))
+        self.take("restamp", session, self.sorts["Publication"][-1])
+
+    def do_publish(self, leader, nodes):
+        for node in nodes:
+            self.take("adopt", node, self.state.current(self.sessions[leader]))
+
+    def do_commit(self, leader, nodes):
+        self.do_publish(leader, nodes)
+        for node in nodes:
+            self.take("acknowledge", node, self.state.held(node).version)
+
+    def do_change(self, leader, nodes, quorum):
+        session = self.sessions[leader]
+        old = self.state.current(session)
+        self._declare(members := Members(nodes, old))
+        self.sorts["Publication"].append(new := Publication(session, old.version + 1, members))
+        self.take("change", session, new, self._find_quorum(quorum, old))

@@ -3,17 +3,26 @@
 import pytest
 
 from oneleader.modelcheck.proof.layers.lease import Lease, LeaseTiming
+from oneleader.modelcheck.proof.layers.membership import MembershipChange
 from oneleader.modelcheck.proof.layers.model import build_model_obligations
 from oneleader.modelcheck.proof.layers.reconfiguration import Reconfiguration
 from oneleader.modelcheck.proof.layers.rejoin import Rejoin
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_answers
-from tests.modelcheck.proof.layers.runs_support import DisabledStepError, LeaseRun, ReconfigurationRun, RejoinRun
+from tests.modelcheck.proof.layers.runs_support import (
+    DisabledStepError,
+    LeaseRun,
+    MembershipRun,
+    ReconfigurationRun,
+    RejoinRun,
+)
 
 FIRST = "elect a1 ab; act a1 3"
 A_WINS, D_WINS = "campaign a 1; collect a bc; win a abc", "campaign d 1; collect d ae; win d ade"
 WINNER_LOSES_DISK = "campaign b 1; collect b a; lose_disk a 0; ask a cde; collect b c; win b abc; lose_disk b 0"
 A_MOVES_AWAY = "publish a ab; grant a ab; change a ab ab; publish a ab; change a a ab; grant a a"
-RUNS = {Lease: LeaseRun, Rejoin: RejoinRun, Reconfiguration: ReconfigurationRun}
+A_LEADS = "elect a 1 abc; restamp a"
+A_SHRINKS = f"{A_LEADS}; commit a abc; change a abc abc; commit a ab; change a ab ab; commit a ab"
+RUNS = {Lease: LeaseRun, Rejoin: RejoinRun, Reconfiguration: ReconfigurationRun, MembershipChange: MembershipRun}
 
 COUNTEREXAMPLES = {
     Lease: {
@@ -52,8 +61,19 @@ COUNTEREXAMPLES = {
         "change of several nodes": "elect a 1 ab; publish a abc; grant a ab; change a a ab; elect c 2 bc; grant c bc",
         "vote for an older configuration": f"elect a 1 ab; {A_MOVES_AWAY}; elect c 2 bc; grant c bc",
     },
+    MembershipChange: {
+        "change without acknowledgements": f"{A_LEADS}; change a abc abc; change a ab ab; change a a ab; publish a a; "
+        "elect a 2 a; elect b 2 bcd",
+        # This is the bug that was found in Raft's single-server changes in 2015.
+        "change before restamping": "acknowledge a 0; acknowledge b 0; acknowledge c 0; elect a 1 abc; "
+        "change a abc abc; publish a a; elect b 2 bcd; change b abd abc; publish b bd; elect a 3 ac; elect b 3 bd",
+        "change of several nodes": f"{A_LEADS}; commit a abc; change a a abc; publish a a; elect a 2 a; elect b 2 bcd",
+        "vote for an older configuration": f"{A_SHRINKS}; change a a ab; publish a a; elect a 2 a; elect d 2 bcd",
+        "acknowledgement from a later term": f"{A_LEADS}; elect d 2 bcd; commit a abc; change a abc abc; commit a ab; "
+        "change a ab ab; commit a ab; change a a ab; publish a a; elect a 2 a",
+    },
 }
-CONTROLS = [pytest.param(model, flaw, id=flaw) for model in RUNS for flaw in model.FLAWS]
+CONTROLS = [pytest.param(model, flaw, id=f"{model.NAME}: {flaw}") for model in RUNS for flaw in model.FLAWS]
 
 POSSIBLE = {
     "failover": (LeaseRun, f"{FIRST}; tick 4; elect c2 bc; act c2 7"),
@@ -68,6 +88,11 @@ POSSIBLE = {
         ),
     ),
     "election during a rejoin": (RejoinRun, f"lose_disk e 0; ask e ab; {A_WINS}"),
+    "a deposed leader changes the members": (
+        MembershipRun,
+        f"{A_LEADS}; commit a abc; elect b 2 bcd; restamp b; change a abc abc; commit b bcd; change b abcde bcd",
+    ),
+    "the cluster shrinks to one node": (MembershipRun, f"{A_SHRINKS}; change a a ab; publish a a; elect a 2 a"),
     "all founders are replaced": (
         ReconfigurationRun,
         (
@@ -78,7 +103,7 @@ POSSIBLE = {
 }
 
 
-@pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Reconfiguration])
+@pytest.mark.parametrize("model", [Lease, LeaseTiming, Rejoin, Reconfiguration, MembershipChange])
 def test_z3_proves_model(model):
     for file in build_model_obligations(model()):
         assert z3_answers(file.text, 60, reuses_context=True) == [(UNSAT, ())] * len(file.goals), file.name
