@@ -18,7 +18,11 @@ SMALLER = {
     "lease": (1, 1, 1),
 }
 """Sizes for Rumur, where it would take many minutes over those of the check."""
-SMALLER_ROWS = {"etcd_raft": "2 nodes, term <= 2", "redis_sentinel": "2 sentinels, epoch <= 1"}
+SMALLER_ROWS = {
+    "etcd_raft": "2 nodes, term <= 2",
+    "redis_sentinel": "2 sentinels, epoch <= 1",
+    "members": "2 nodes, 1 founders, term <= 1, version <= 2",
+}
 """Rows for the specs that have too many unreduced states even with two nodes."""
 
 
