@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -43,6 +44,8 @@ from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
 
 FALLBACK_SECONDS = 0.7
 """The minimum time for trying the spec's own clauses after the search has run out of time."""
+STORED_SECONDS = 60.0
+"""The minimum time for proving a stored invariant. One that was found for fixed sizes may never hold for any number."""
 
 
 def prove_from_stored(
@@ -70,7 +73,13 @@ def prove_from_stored(
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
             hints = load_hints(protocol) if clauses is previous else SolverHints()
-            proof = replace(prove_with_own_clauses(attempts, run, hints), original=protocol, inferred=clauses)
+            deadline = max(options.search_deadline, time.monotonic() + STORED_SECONDS)
+            try:
+                proof = prove_with_own_clauses(attempts, run.until(deadline), hints)
+            except OutOfTimeError:
+                run.check()
+                return None
+            proof = replace(proof, original=protocol, inferred=clauses)
             if is_best_possible(proof):
                 return proof
             on_partial(proof)

@@ -10,7 +10,8 @@ from oneleader import api
 from oneleader.modelcheck.base import earlier_runs
 from oneleader.modelcheck.base.run import DEFAULT_RUN
 from oneleader.modelcheck.proof import own_clauses, size_solver
-from oneleader.modelcheck.proof.stored_invariants import save_invariant
+from oneleader.modelcheck.proof.attempts import ProofOptions
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
 
@@ -116,3 +117,13 @@ def test_comparison_uses_the_previous_invariant():
     assert compare() == {}
     prove(SPEC)
     assert compare()[2].status == PROVED
+
+
+def test_previous_invariant_is_given_up_after_the_search_time(monkeypatch):
+    prove(SPEC)
+    protocol = api.parse(SPEC)
+    previous = load_previous_invariant(protocol)
+    expired = ProofOptions((2,), search_deadline=0.0)
+    assert own_clauses.prove_from_stored(protocol, expired, previous=previous).proved
+    monkeypatch.setattr(own_clauses, "STORED_SECONDS", -1.0)
+    assert own_clauses.prove_from_stored(protocol, expired, previous=previous) is None
