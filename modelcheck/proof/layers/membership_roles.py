@@ -116,7 +116,7 @@ def _find_configuration_roles(
     effects = list_effects(protocol)
     updates = _list_assignments(effects, _list_variables(members))
     adoption = _take_first(
-        (effect for effect in updates if effect.trigger and _get_value(effect) in effect.trigger.parameters),
+        (effect for effect in updates if _copies_parameter(effect) and _get_value(effect).type == members.type),
         "a node takes its members from a message",
     )
     heartbeat = _get_trigger(adoption)
@@ -144,7 +144,10 @@ def _find_configuration_roles(
         _list_stamped(protocol, replies, variables, 2), "a leader collects acknowledgements of its term and version"
     )
     collection = replies[acknowledgement.name]
-    token = next(_list_stamped(protocol, [heartbeat.message], variables, 2)).token
+    token = _take_first(
+        _list_stamped(protocol, [heartbeat.message], variables, 2),
+        f"`{heartbeat.message}` carries a term and a version of type `nat`",
+    ).token
     changes = [effect for effect in updates if effect.trigger is None]
     return MembershipRoles(
         election,
@@ -223,11 +226,16 @@ def _holds_vote(protocol: Protocol, variable: ir.Variable, ballot: ir.OnMessage)
     )
 
 
+def _copies_parameter(effect: Effect) -> bool:
+    return effect.trigger is not None and _get_value(effect) in effect.trigger.parameters
+
+
 def _collects_sender(effect: Effect) -> bool:
     statement = effect.statement
     if effect.trigger is None or not isinstance(statement, ir.Assign) or not isinstance(statement.value.type, SetType):
         return False
-    is_extended = statement.key is None and statement.variable in _list_variables(statement.value)
+    reads = find_nodes(statement.value, ir.Read)
+    is_extended = any(read.variable == statement.variable and isinstance(read.type, SetType) for read in reads)
     return is_extended and effect.trigger.sender in walk_nodes(statement.value)
 
 
