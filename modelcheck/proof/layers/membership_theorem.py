@@ -6,6 +6,7 @@ that part once, and the spec only has to show that each of its steps is a step o
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from functools import cache
 
@@ -80,7 +81,9 @@ def _involves_node(unit: Unit, kind: str) -> bool:
 
 
 def _make_goals(requirements: Obligations) -> tuple[Goal, ...]:
-    numbered = enumerate(requirements, start=1)
+    """Name each goal after its text, because a proof that fails at only some sizes reports the names of its goals."""
     return tuple(
-        Goal(f"requirement_{at}", text, formula) for at, (text, formula) in numbered if formula is not logic.TRUE
+        Goal("_".join(re.findall(r"\w+", text.replace("'", ""))), text, formula)
+        for text, formula in requirements
+        if formula is not logic.TRUE
     )

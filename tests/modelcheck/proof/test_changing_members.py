@@ -14,6 +14,7 @@ from oneleader.modelcheck.proof.certificate.write import CertificateOptions, sav
 from oneleader.modelcheck.proof.changing_members import changes_members, try_theorem
 from oneleader.modelcheck.proof.layers.membership_roles import StampedMessage, find_membership_roles
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.layers.roles import UnmetError
 from oneleader.modelcheck.proof.prove import prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.size_problem import SizeProblem
@@ -85,12 +86,47 @@ def test_roles_follow_the_data_and_not_the_names():
     assert roles.election.flags == ((0, True),)
 
 
-def test_spec_without_a_version_is_told_what_the_theorem_needs():
-    protocol = api.parse(SPECS["members"].replace("        version := v\n", ""))
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [("        version := v\n", ""), ("heartbeat(term: nat, version: nat", "heartbeat(term: nat, version: int 0..9")],
+)
+def test_spec_without_a_version_is_told_what_the_theorem_needs(old, new):
+    protocol = api.parse(SPECS["members"].replace(old, new))
     attempts = Attempts(protocol, PATIENT, resolve_assumptions(protocol))
     try_theorem(attempts, RunContext())
     assert attempts.theorem is None
     assert "a term and a version" in attempts.limits[0]
+
+
+def test_members_are_not_confused_with_a_flag_that_selects_them():
+    text = SPECS["mongo"]
+    for old, new in {
+        "    role: secondary |": "    durable is_set: bool = false\n    role: secondary |",
+        "if config == {} then node else config": "if is_set then config else node",
+        "config: set of node)": "config: set of node, is_set: bool)",
+        "version, members())": "version, members(), true)",
+        "send_config(t, v, m)": "send_config(t, v, m, flag)",
+        "        config := m\n": "        is_set := flag\n        config := m\n",
+    }.items():
+        text = text.replace(old, new)
+    assert find_membership_roles(api.parse(text)).carried_members == 2
+
+
+def test_map_of_sets_is_not_taken_for_the_set_of_voters():
+    text = SPECS["mongo"].replace("    votes: set of", "    votes: map from node to set of")
+    text = text.replace("majority(votes,", "majority(votes[self],").replace("votes + {voter}", "votes[self] + {voter}")
+    with pytest.raises(UnmetError, match="in a set"):
+        find_membership_roles(api.parse(text))
+
+
+@pytest.mark.slow
+def test_requirement_that_fails_only_with_more_nodes_is_named():
+    """Two votes are a majority of up to three members."""
+    two_votes = "if majority(votes, members()) or exists a, b in votes & members(): a != b:"
+    protocol = api.parse(SPECS["mongo"].replace("if majority(votes, members()):", two_votes))
+    attempts = Attempts(protocol, replace(PATIENT, sizes=(4,)), resolve_assumptions(protocol))
+    try_theorem(attempts, RunContext())
+    assert attempts.best.unproved == ("a_node_leads_only_in_a_term_in_which_a_quorum_voted_for_it",)
 
 
 def test_theorem_is_refused_for_a_spec_with_fixed_members():
