@@ -132,7 +132,8 @@ def choose_hypotheses(size: SizeProblem, needs: Needs) -> UsedHypotheses:
                 goal.name,
             )
             suffixes = dict.fromkeys(full, EVERYWHERE_SUFFIX)
-            if size.setting.any_number and not is_literal:
+            # A lease is handed on between clauses, so their goals need other instances.
+            if size.setting.any_number and not is_literal and not size.setting.protocol.timed:
                 is_about_leaders = obligation.unit is None and goal.name == ONE_LEADER_PER_TOKEN
                 suffixes |= dict.fromkeys(claiming if is_about_leaders else claiming & {goal.name}, AT_GOAL_SUFFIX)
             clause_names = (name + suffixes.get(name, "") for name in dict.fromkeys(named) if name in size.clauses)
