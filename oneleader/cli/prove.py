@@ -137,7 +137,8 @@ def _write_outputs(result: ProofResult, request: ProveOptions, context: RunConte
         return
     if not result.proof.is_certifiable:
         stale_note = " (it still contains an older one)" if request.out.exists() else ""
-        print(f"  nothing was proved, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
+        reason = "nothing was proved" if result.proof.reduced is None else "only some properties were proved"
+        print(f"  {reason}, so no certificate was written to {request.out}{stale_note}", file=sys.stderr)
         return
     try:
         with exit_on_error(str(request.out)):

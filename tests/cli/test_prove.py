@@ -87,6 +87,19 @@ def test_violated_spec_writes_no_certificate(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_partial_proof_writes_no_certificate(tmp_path: Path) -> None:
+    spec = tmp_path / "part.elect"
+    spec.write_text(
+        "protocol part\nprocess node:\n    count: nat = 0\n    flag: bool = false\naction add: count := count + 1\n"
+        "safety small: count <= 200\nsafety unset: not flag\ncheck quick: 1 nodes, count <= 2\n"
+    )
+    found = run("prove", str(spec), "--sizes", "3", "--out", str(tmp_path / "certificate"), "--quiet")
+    assert found.returncode == 3
+    assert "only some properties were proved, so no certificate" in found.stderr
+    assert not (tmp_path / "certificate").exists()
+
+
+@pytest.mark.slow
 def test_invariant_in_spec_skips_inference() -> None:
     spec = ROOT / "tests" / "modelcheck" / "proof" / "raft_with_invariant.elect"
     found = run("prove", str(spec), "--sizes", "3,any", "--progress")
