@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQ
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
 from oneleader.modelcheck.proof.inference.relational.lease_backers import find_backers, merge_backer_clauses
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma, has_paxos_acceptors
-from oneleader.modelcheck.proof.inference.small_world import SmallWorld
+from oneleader.modelcheck.proof.inference.small_world import PAYLOAD_SLOTS, SmallWorld
 from oneleader.modelcheck.semantics.properties import FAILURE, LEADER_HOLDS_QUORUM, ONE_LEADER_PER_TOKEN
 from oneleader.spec.immutable import immutable
 
@@ -39,10 +39,11 @@ class Invariant:
 
 @immutable
 class _Stage:
-    """The size of a small world, and the goals that need no proof in it."""
+    """The size of a small world, the goals that need no proof in it, and its payloads per message type."""
 
     size: int
     exempt: frozenset[ProofGoal] = frozenset()
+    slot_count: int = PAYLOAD_SLOTS
 
 
 class InvariantSearch:
@@ -107,7 +108,8 @@ class InvariantSearch:
     def repair_invariant(self, invariant: Invariant, size: int, failed: Collection[ProofGoal]) -> Invariant | None:
         """Continue the search until the `failed` parts, or those that replace them, are also inductive at `size`."""
         exempt = frozenset((*invariant.parts, *self._backward.goals)) - frozenset(failed)
-        return self._search([_Stage(size, exempt)], drops_redundant=False)
+        # The counterexample may have been missed for its number of messages, and not that of processes.
+        return self._search([_Stage(size, exempt, PAYLOAD_SLOTS + 1)], drops_redundant=False)
 
     def find_partial_invariant(self) -> Invariant:
         """After `find_invariant` has failed, return the inductive clauses and the properties that they do not imply."""
@@ -142,7 +144,8 @@ class InvariantSearch:
     def _add_world(self, stage: _Stage) -> None:
         setting, source = abstract_quorums(self._settings[stage.size], self._singletons), self._backward.source
         self._backward.add(
-            WorldQueries(SmallWorld(setting, source.list_numbers(stage.size), self._run), source), stage.exempt
+            WorldQueries(SmallWorld(setting, source.list_numbers(stage.size), self._run, stage.slot_count), source),
+            stage.exempt,
         )
 
     def _run_stage(self, stage: _Stage, entry: CacheEntry[Checkpoint]) -> bool:

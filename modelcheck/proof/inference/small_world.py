@@ -71,9 +71,12 @@ class SmallWorld:
         MissingSolverError: No SAT solver is installed.
     """
 
-    def __init__(self, setting: Setting, numbers: Sequence[int], run: RunContext = DEFAULT_RUN) -> None:
+    def __init__(
+        self, setting: Setting, numbers: Sequence[int], run: RunContext = DEFAULT_RUN, slot_count: int = PAYLOAD_SLOTS
+    ) -> None:
         self.setting = setting
         self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting), run)
+        slot_count = max(PAYLOAD_SLOTS, min(slot_count, len(numbers)))  # The slots of tokens need distinct numbers.
         self.slots: dict[str, list[Payload]] = {}
         """For each relation, the payloads that it may hold in addition to its processes."""
         self._meanings = define_exact_quorums(setting)
@@ -83,7 +86,7 @@ class SmallWorld:
                 sorts = symbol.arguments[1 if name == "led" else 2 :]
                 self.slots[name] = self.slots[POST_STATE_PREFIX + name] = [
                     tuple(logic.apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
-                    for slot in range(PAYLOAD_SLOTS if sorts else 1)
+                    for slot in range(slot_count if sorts else 1)
                 ]
                 self._meanings |= {
                     relation: partial(self._is_held, relation) for relation in (name, POST_STATE_PREFIX + name)
