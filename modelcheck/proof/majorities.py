@@ -6,11 +6,17 @@ quorum tests. Each rewritten condition has the same value as the original in eve
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection
 from dataclasses import replace
-from typing import NamedTuple
+from typing import TypeVar
 
+from oneleader.modelcheck.proof.set_sizes import (
+    MEMBER_IDENTITY,
+    linearize,
+    match_majority_of,
+    read_threshold,
+    split_conditional,
+)
 from oneleader.spec import protocol as ir
 from oneleader.spec.definitions import build_majority
 from oneleader.spec.own_quorum import QUORUM
@@ -19,19 +25,9 @@ from oneleader.spec.source import NOWHERE
 from oneleader.spec.traversal import find_nodes, inline_definitions, transform_tree, walk_nodes
 from oneleader.spec.types import BOOL, SetType, is_number
 
-PARAMETER_IDENTITY, MEMBER_IDENTITY = -4000, -4001
-"""The identities of the variables that are added here. The type checker assigns only non-negative ones."""
-
-LinearForm = Counter[ir.Expression | None]
-"""The coefficient of the size of each set. The key None holds the constant."""
-
-
-class MajorityTest(NamedTuple):
-    """The test that `counted` is more than half as large as `electorate`, or its negation."""
-
-    counted: ir.Expression
-    electorate: ir.Expression
-    is_negated: bool
+PARAMETER_IDENTITY = -4000
+"""The identity of the parameter of an added `quorum`. The type checker assigns only non-negative ones."""
+CodeT = TypeVar("CodeT")
 
 
 def rewrite_majorities(protocol: Protocol) -> Protocol:
@@ -43,17 +39,24 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
     if _counts_members(protocol):
         return _spell_out(protocol, built_in)
 
-    def rewrite(node: object) -> object:
-        test = _match_majority(protocol, node)
-        return test if test is not None and _get_call(test).definition in built_in else node
+    def rewrite(code: CodeT, kind: str | None) -> CodeT:
+        def rewrite_test(node: object) -> object:
+            test = _match_majority(protocol, node, kind)
+            return test if test is not None and _get_call(test).definition in built_in else node
+
+        rewritten: CodeT = transform_tree(code, rewrite_test)
+        return rewritten
 
     if not any(_get_call(test).definition in built_in for test in _list_majority_tests(protocol)):
         return protocol
-    definitions = tuple(
-        item if _is_set_predicate(item) else transform_tree(item, rewrite) for item in protocol.definitions
+    return replace(
+        rewrite(replace(protocol, definitions=(), handlers=(), procedures=()), None),
+        definitions=tuple(
+            item if _is_set_predicate(item) else rewrite(item, item.kind) for item in protocol.definitions
+        ),
+        handlers=tuple(rewrite(item, item.kind) for item in protocol.handlers),
+        procedures=tuple(rewrite(item, item.kind) for item in protocol.procedures),
     )
-    rewritten: Protocol = transform_tree(replace(protocol, definitions=()), rewrite)
-    return replace(rewritten, definitions=definitions)
 
 
 def declare_majorities(protocol: Protocol) -> Protocol:
@@ -106,24 +109,37 @@ def _list_majority_tests(protocol: Protocol) -> list[ir.Expression]:
 
 
 def _get_call(test: ir.Expression) -> ir.Apply:
-    return next(find_nodes(test, ir.Apply))
+    return next(call for call in find_nodes(test, ir.Apply) if call.definition.partition(":")[0] == QUORUM)
 
 
-def _match_majority(protocol: Protocol, test: object) -> ir.Expression | None:
-    """Return an equivalent condition on the built-in `quorum`, or None if there is none."""
-    if isinstance(test, ir.Apply) and _may_test_a_count(protocol.definition(test.definition)):
-        test = inline_definitions(test, protocol)
+def _match_majority(protocol: Protocol, test: object, kind: str | None = None) -> ir.Expression | None:
+    """Return an equivalent condition on the built-in `quorum`, or None if there is none.
+
+    `kind` is the type of the process that evaluates the test, if there is one.
+    """
+    if isinstance(test, ir.Apply) and _may_test_a_count(protocol, protocol.definition(test.definition)):
+        inlined = inline_definitions(test, protocol)
+        rewritten: ir.Expression = transform_tree(inlined, lambda part: _match_majority(protocol, part, kind) or part)
+        return None if rewritten is inlined else rewritten
     if isinstance(test, ir.OneOf | ir.Logical):
         return _match_smallest_majority(protocol, test)
-    return _match_threshold(protocol, test) if isinstance(test, ir.Compare) else None
+    if not isinstance(test, ir.Compare):
+        return None
+    if (cases := split_conditional(protocol, test)) is None:
+        return _match_threshold(protocol, test, kind)
+    yes, no = (_match_majority(protocol, case, kind) for case in (cases.yes, cases.no))
+    return None if yes is None or no is None else replace(cases, yes=yes, no=no)
 
 
-def _may_test_a_count(definition: ir.Definition) -> bool:
+def _may_test_a_count(protocol: Protocol, definition: ir.Definition) -> bool:
     """Return whether a definition is one such as `is_majority(n: nat)`, and not a quorum system of its own."""
     if not _is_set_predicate(definition):
         return any(is_number(parameter.type) for parameter in definition.parameters)
-    # A test for exactly a majority is no quorum system, because a larger set fails it.
-    return definition.name.partition(":")[0] != QUORUM and isinstance(definition.body, ir.OneOf | ir.Logical)
+    # A test for exactly a majority is no quorum system, because a larger set fails it. Nor is one that adds a vote.
+    body = definition.body
+    threshold = read_threshold(protocol, body) if isinstance(body, ir.Compare) else None
+    is_no_system = isinstance(body, ir.OneOf | ir.Logical) or (threshold is not None and threshold[1] == -1)
+    return definition.name.partition(":")[0] != QUORUM and is_no_system
 
 
 def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) -> ir.Expression | None:
@@ -137,7 +153,7 @@ def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) ->
     if len(equations) != 2 or not all(is_number(side.type) for equation in equations for side in equation):
         return None
     for (value, low), (same, high) in (equations, equations[::-1]):
-        gap = _linearize(protocol, ir.Arithmetic(ir.Operator.MINUS, high, low, high.type))
+        gap = linearize(protocol, ir.Arithmetic(ir.Operator.MINUS, high, low, high.type))
         if value == same and gap is not None and {key: factor for key, factor in gap.items() if factor} == {None: 1}:
             at_least = _match_threshold(protocol, ir.Compare(ir.Comparison.GREATER_EQUAL, value, low, test.span))
             at_most = _match_threshold(protocol, ir.Compare(ir.Comparison.LESS_EQUAL, value, high, test.span))
@@ -146,77 +162,29 @@ def _match_smallest_majority(protocol: Protocol, test: ir.OneOf | ir.Logical) ->
     return None
 
 
-def _read_threshold(protocol: Protocol, test: ir.Compare) -> tuple[MajorityTest, int] | None:
-    """Express a test, or its negation, as `2 * size(counted) - size(electorate) >= margin`, and return the margin."""
-    is_less = test.comparison in (ir.Comparison.LESS, ir.Comparison.LESS_EQUAL)
-    if not is_less and test.comparison not in (ir.Comparison.GREATER, ir.Comparison.GREATER_EQUAL):
-        return None
-    difference = ir.Arithmetic(
-        ir.Operator.MINUS, *((test.right, test.left) if is_less else (test.left, test.right)), test.left.type
-    )
-    form = _linearize(protocol, difference)
-    if form is None:
-        return None
-    # The test is now `form >= 0`.
-    constant = form.pop(None, 0) - (test.comparison in (ir.Comparison.LESS, ir.Comparison.GREATER))
-    sets = sorted((members for members in form if members is not None), key=lambda members: abs(form[members]))
-    if len(sets) != 2 or sets[0].type != sets[1].type:
-        return None
-    electorate, counted = sets
-    factor = -form[electorate]
-    if factor == 0 or form[counted] != 2 * factor:
-        return None
-    is_negated = factor < 0
-    if is_negated:
-        factor, constant = -factor, -constant - 1
-    return MajorityTest(counted, electorate, is_negated), -(constant // factor)
-
-
-def match_majority_of(protocol: Protocol, test: ir.Compare) -> MajorityTest | None:
-    """Match any spelling of `2 * size(counted) > size(electorate)` or its negation."""
-    threshold = _read_threshold(protocol, test)
-    return threshold[0] if threshold is not None and threshold[1] == 1 else None
-
-
-def _match_threshold(protocol: Protocol, test: ir.Compare) -> ir.Expression | None:
-    threshold = _read_threshold(protocol, test)
+def _match_threshold(protocol: Protocol, test: ir.Compare, kind: str | None = None) -> ir.Expression | None:
+    threshold = read_threshold(protocol, test)
     if threshold is None or not isinstance(everyone := threshold[0].electorate, ir.Everyone):
         return None
     (members, _, is_negated), margin = threshold
     set_type = everyone.type
     if margin == 0:  # A set has at least half of the processes unless the others are a majority.
         members, is_negated = ir.SetOperation(ir.SetOperator.DIFFERENCE, everyone, members, set_type), not is_negated
-    elif margin not in (1, 3):
+    elif margin not in (-1, 1, 3):
         return None
     name = QUORUM if len(protocol.kinds) == 1 else f"{QUORUM}:{set_type.of.kind}"
     call: ir.Expression = ir.Apply(name, None, (members,), BOOL, test.span)
-    if margin == 3:  # The set is still a majority without one of its members.
-        member = ir.Local(MEMBER_IDENTITY, "m", set_type.of)
+    member = ir.Local(MEMBER_IDENTITY, "m", set_type.of)
+    if margin == -1:  # The set is a majority with one more process, which is usually the one that counts.
+
+        def add(process: ir.Expression) -> ir.Expression:
+            larger = ir.SetOperation(ir.SetOperator.UNION, members, ir.SetOf((process,), set_type), set_type)
+            return ir.Apply(name, None, (larger,), BOOL, test.span)
+
+        call = ir.Quantification(ir.Quantifier.EXISTS, member, everyone, add(member))
+        if kind == set_type.of.kind:
+            call = ir.Conditional(ir.Member(ir.Self(set_type.of), members), call, add(ir.Self(set_type.of)), BOOL)
+    elif margin == 3:  # The set is still a majority without one of its members.
         rest = ir.SetOperation(ir.SetOperator.DIFFERENCE, members, ir.SetOf((member,), set_type), set_type)
         call = ir.Quantification(ir.Quantifier.EXISTS, member, members, ir.Apply(name, None, (rest,), BOOL, test.span))
     return ir.Not(call) if is_negated else call
-
-
-def _linearize(protocol: Protocol, number: ir.Expression) -> LinearForm | None:
-    """Express a number as a constant plus multiples of set sizes, or return None if it has another form."""
-    if isinstance(number, ir.Apply):
-        return _linearize(protocol, inline_definitions(number, protocol))
-    if isinstance(number, ir.Size):
-        return LinearForm({number.set: 1})
-    if isinstance(number, ir.Constant) and type(number.value) is int:
-        return LinearForm({None: number.value})
-    if not isinstance(number, ir.Arithmetic):
-        return None
-    left, right = _linearize(protocol, number.left), _linearize(protocol, number.right)
-    if left is None or right is None:
-        return None
-    if number.operator is ir.Operator.PLUS:
-        left.update(right)
-    elif number.operator is ir.Operator.MINUS:
-        left.subtract(right)
-    elif number.operator is ir.Operator.TIMES and {None} in (set(left), set(right)):
-        scalar, other = (left, right) if set(left) == {None} else (right, left)
-        return LinearForm({key: scalar[None] * coefficient for key, coefficient in other.items()})
-    else:
-        return None
-    return left

@@ -9,6 +9,7 @@ from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import ballots, logic
 from oneleader.modelcheck.proof.encode.member_majorities import encode_majority
+from oneleader.modelcheck.proof.encode.numbers import OTHERS
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -32,12 +33,12 @@ from oneleader.modelcheck.proof.encode.values import (
     read_variable,
     unify_sorts,
 )
-from oneleader.modelcheck.proof.majorities import match_majority_of
+from oneleader.modelcheck.proof.set_sizes import expand_small_count, match_majority_of, split_conditional
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.pairs import expand_pair_quantifier
-from oneleader.spec.traversal import contains_node, find_nodes
-from oneleader.spec.types import IntType, ProcessType, SetType, kind_of
+from oneleader.spec.traversal import contains_node, find_nodes, walk_with_callees
+from oneleader.spec.types import IntType, ProcessType, SetType, is_number, kind_of
 
 
 @immutable
@@ -196,13 +197,23 @@ def _read(expression: ir.Read, scope: Scope) -> Symbolic:
     return read_variable(scope.setting, scope.view, name, type_, (_encode_process(expression.process, scope),))
 
 
-def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
-    setting = scope.setting
-    majority = match_majority_of(setting.protocol, expression) if setting.any_number else None
-    if majority is not None and kind_of(majority.counted.type) not in setting.processes:
+def _encode_size_test(test: ir.Compare, scope: Scope) -> logic.Term | None:
+    """Encode a comparison that counts any number of processes, or return None unless it has a supported form."""
+    setting, protocol = scope.setting, scope.setting.protocol
+    sizes = (node for node in walk_with_callees(protocol, test) if isinstance(node, ir.Size))
+    if not is_number(test.left.type) or all(kind_of(size.set.type) in setting.processes for size in sizes):
+        return None
+    if (majority := match_majority_of(protocol, test)) is not None:
         sets = (as_members(encode_expression(part, scope)) for part in (majority.counted, majority.electorate))
         holds = encode_majority(setting, *sets)
         return logic.negation(holds) if majority.is_negated else holds
+    restated = expand_small_count(protocol, test) or split_conditional(protocol, test)
+    return None if restated is None else encode_condition(restated, scope)
+
+
+def _encode_comparison(expression: ir.Compare, scope: Scope) -> logic.Term:
+    if scope.setting.any_number and (counting := _encode_size_test(expression, scope)) is not None:
+        return counting
     left, right = encode_expression(expression.left, scope), encode_expression(expression.right, scope)
     if expression.comparison in (ir.Comparison.EQUAL, ir.Comparison.DIFFERENT):
         equality = encode_equal_values(scope.setting, left, right)
@@ -332,6 +343,8 @@ def _encode_set_operation(operator: ir.SetOperator, left: Members, right: Member
 def _encode_size(expression: ir.Size, counted: Members, setting: Setting) -> logic.Term:
     if counted.kind not in setting.processes:
         result = ballots.encode_set_size(setting, counted)
+        if result is None and isinstance(expression.set, ir.Everyone):
+            return logic.arithmetic("+", logic.apply(OTHERS + counted.kind, logic.NUMBER), logic.number(1))
         if result is None:
             raise UnprovableError("`size` of a set outside the definition of `quorum`", expression.span)
         return result

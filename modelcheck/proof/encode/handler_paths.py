@@ -8,8 +8,8 @@ from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.expressions import Scope, encode_condition, encode_expression
-from oneleader.modelcheck.proof.encode.numbers import has_difference
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, process_sort
+from oneleader.modelcheck.proof.encode.numbers import has_difference, replace_differences
+from oneleader.modelcheck.proof.encode.setting import Setting, View, process_sort
 from oneleader.modelcheck.proof.encode.values import (
     Entries,
     Symbolic,
@@ -137,16 +137,10 @@ def _assign(statement: ir.Assign, run: HandlerState) -> HandlerState:
     stored: Type = type_
     if isinstance(type_, MapType) and not isinstance(statement.value.type, MapType):
         stored = type_.value
-    if (
-        run.setting.any_number
-        and isinstance(value, logic.Term)
-        and value.sort == logic.NUMBER
-        and has_difference(value)
-    ):
-        raise UnprovableError("assigning the result of `-` on numbers", statement.span)
-    value = coerce_to_type(value, stored)
-    run = run.with_failure(logic.negation(encode_in_range(run.setting, value, stored)))
-    value = convert_for_storage(run.setting, value, stored)
+    run = run.with_failure(logic.negation(encode_in_range(run.setting, coerce_to_type(value, stored), stored)))
+    if run.setting.any_number and isinstance(value, logic.Term) and value.sort == logic.NUMBER:
+        value = replace_differences(value) if has_difference(value) else value
+    value = convert_for_storage(run.setting, coerce_to_type(value, stored), stored)
     if isinstance(type_, MapType) and stored is not type_:
         value = _assign_map_entry(run.values[statement.variable], statement, value, run)
     return replace(run, values={**run.values, statement.variable: value})

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 
-from oneleader.modelcheck.proof.encode.logic import Term, arithmetic, choice, number
+from oneleader.modelcheck.proof.encode.logic import NUMBER, Term, apply, arithmetic, choice, number
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
+
+PREDECESSOR = f"{NUMBER}/predecessor"
+OTHERS = "number-of-others/"
+"""The name prefix of one less than the number of processes of a type. Nothing else is known about that number."""
 
 
 def scale_term(base: Term | None, factor: int) -> Term | None:
@@ -35,6 +39,32 @@ def _is_unknown(term: Term) -> bool:
         return True
     parts = term.arguments[1:] if term.operator == "ite" else term.arguments
     return any(_is_unknown(part) for part in parts)
+
+
+def replace_differences(term: Term) -> Term:
+    """Express a number with predecessors instead of subtractions. The result is arbitrary if the number is negative."""
+    if term.operator == "ite":
+        condition, *cases = term.arguments
+        return choice(condition, *map(replace_differences, cases))
+    offset = 0
+    while has_difference(term) and term.operator != "ite":
+        base, constant = term.arguments
+        if constant.operator != "number":
+            raise UnprovableError("subtracting a variable, for any number of processes")
+        term, offset = base, offset + (constant.value if term.operator == "+" else -constant.value)
+    if has_difference(term):  # A case may be negative before the offset is added.
+        condition, *cases = term.arguments
+        shifted = (arithmetic("+" if offset >= 0 else "-", case, number(abs(offset))) for case in cases)
+        return choice(condition, *map(replace_differences, shifted))
+    for _ in range(-offset):
+        term = apply(PREDECESSOR, NUMBER, term)
+    return arithmetic("+", term, number(max(offset, 0)))
+
+
+def list_number_symbols(terms: Iterable[Term]) -> tuple[str, ...]:
+    """Return the symbols among `terms` that only some proofs declare. Subterms are not searched."""
+    names = {term.name for term in terms if term.operator == "apply"}
+    return tuple(sorted(name for name in names if name == PREDECESSOR or name.startswith(OTHERS)))
 
 
 def has_difference(term: Term) -> bool:

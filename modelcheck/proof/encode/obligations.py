@@ -36,6 +36,7 @@ from oneleader.modelcheck.proof.encode.claims import (
 from oneleader.modelcheck.proof.encode.initial import initial_view
 from oneleader.modelcheck.proof.encode.logic import number as literal
 from oneleader.modelcheck.proof.encode.member_majorities import list_kinds_with_majorities
+from oneleader.modelcheck.proof.encode.numbers import list_number_symbols
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, View, base_view, process_sort
 from oneleader.modelcheck.proof.encode.smtlib import (
     Printer,
@@ -44,6 +45,7 @@ from oneleader.modelcheck.proof.encode.smtlib import (
     format_sexpr,
     format_sort,
     largest_literal,
+    render_number_symbols,
     render_preamble,
 )
 from oneleader.modelcheck.proof.encode.steps import encode_steps
@@ -451,12 +453,19 @@ class _Summary(NamedTuple):
     largest_literal: int
     kinds_with_ballots: tuple[str, ...]
     kinds_with_majorities: tuple[str, ...]
+    number_symbols: tuple[str, ...]
 
 
 @lru_cache(maxsize=CACHED_FORMULAS)
 def _summarize(formula: logic.Term) -> _Summary:
     parts = list(logic.subterms(formula))
-    return _Summary(len(parts), largest_literal(parts), kinds_with_ballots(parts), list_kinds_with_majorities(parts))
+    return _Summary(
+        len(parts),
+        largest_literal(parts),
+        kinds_with_ballots(parts),
+        list_kinds_with_majorities(parts),
+        list_number_symbols(parts),
+    )
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
@@ -468,9 +477,10 @@ def render_declarations(setting: Setting, obligation: Obligation, cache: dict[ob
     literals = max((summary.largest_literal for summary in summaries), default=0) if setting.any_number else 0
     kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
     electorates = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_majorities}))
-    key = ("declarations", literals, kinds, electorates)
+    numbers = tuple(sorted({name for summary in summaries for name in summary.number_symbols}))
+    key = ("declarations", literals, kinds, electorates, numbers)
     if key not in cache:
-        cache[key] = render_preamble(setting, literals, kinds, electorates)
+        cache[key] = render_preamble(setting, literals, kinds, electorates) + render_number_symbols(numbers)
     return cache[key]
 
 

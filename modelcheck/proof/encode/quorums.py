@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.encode.set_counts import CountTranslator
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view
 from oneleader.modelcheck.proof.encode.smtlib import Printer, format_sexpr, quorum_kinds
 from oneleader.modelcheck.proof.encode.values import from_columns
-from oneleader.modelcheck.proof.majorities import match_majority_of
+from oneleader.modelcheck.proof.set_sizes import match_majority_of
 from oneleader.modelcheck.semantics.properties import quorum_definitions
 from oneleader.spec import protocol as ir
 from oneleader.spec.own_quorum import find_local_quorum

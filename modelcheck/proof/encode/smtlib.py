@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.encode.member_majorities import (
     majority_sort,
 )
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.numbers import compare_without_differences, has_difference
+from oneleader.modelcheck.proof.encode.numbers import PREDECESSOR, compare_without_differences, has_difference
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
 from oneleader.spec.protocol import Neighbour
 from oneleader.spec.traversal import contains_node
@@ -240,6 +240,14 @@ def render_preamble(
         arguments: list[Text] = [format_sort(setting, sort) for sort in symbol.arguments]
         lines.append(format_sexpr(["declare-fun", symbol.name, arguments, format_sort(setting, symbol.result)]))
     return "\n".join(lines) + "\n"
+
+
+def render_number_symbols(names: Iterable[str]) -> str:
+    """Render the declarations of the symbols that `numbers.list_number_symbols` has found."""
+    earlier = f"({PREDECESSOR} ?a)"
+    inverse = f"(! (or (= ?a {NUMBER}/0) (= ({NUMBER}/successor {earlier}) ?a)) :pattern ({earlier}))"
+    function = f"(declare-fun {PREDECESSOR} ({NUMBER}) {NUMBER})\n(assert (forall ((?a {NUMBER})) {inverse}))\n"
+    return "".join(function if name == PREDECESSOR else f"(declare-fun {name} () {NUMBER})\n" for name in names)
 
 
 def iter_process_declarations(setting: Setting) -> Iterator[str]:

@@ -18,7 +18,7 @@ from oneleader.modelcheck.proof.layers.roles import (
     list_positions_sent,
     match_role_test,
 )
-from oneleader.modelcheck.proof.majorities import match_majority_of
+from oneleader.modelcheck.proof.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable

@@ -1,5 +1,6 @@
 """Equivalent spellings of an election get the same verdict."""
 
+from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -10,6 +11,8 @@ from oneleader import api
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_tested_atoms
 from oneleader.modelcheck.proof.majorities import declare_majorities, rewrite_majorities
+from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.set_sizes import expand_small_count
 from oneleader.modelcheck.semantics.properties import meets_definition
 from oneleader.spec import protocol as ir
 from oneleader.spec.show import show
@@ -73,6 +76,8 @@ def assert_equivalent(protocol, rewritten):
         "2 * size(s) >= size(node)",
         "4 * size(s) > 2 * size(node) + 1",
         "2 * (size(s) - 1) > size(node)",
+        "2 * (size(s) + 1) > size(node)",
+        "2 * (size(s) + (if exists n in node: n in s then 0 else 1)) <= size(node)",
         "2 * size(s) in {size(node) + 1, size(node) + 2}",
         "2 * size(s) == size(node) + 2 or 2 * size(s) == size(node) + 1",
     ],
@@ -95,6 +100,70 @@ def test_rewrite_preserves_the_value_of_a_linear_test(factor, comparison, left, 
 def test_rewrite_preserves_the_value_of_a_test_for_two_numbers(factor, first, second):
     protocol = parse_test(f"{factor} * size(s) + 1 in {{size(node) + {first}, size(node) + {second}}}")
     assert_equivalent(protocol, declare_majorities(protocol))
+
+
+@given(
+    st.sampled_from(("size(s)", "size(node)", "size(node) - size(s)", "size(s) - size(node)")),
+    st.sampled_from((*COMPARISONS, "!=")),
+    st.integers(0, 2),
+    st.integers(0, 2),
+    st.booleans(),
+)
+def test_small_count_is_restated_with_the_same_value(count, comparison, left, right, is_swapped):
+    sides = f"{count} + {left}", str(right)
+    protocol = parse_test(f" {comparison} ".join(reversed(sides) if is_swapped else sides))
+    holds = protocol.definition("holds")
+    restated = expand_small_count(protocol, holds.body)
+    assert not contains_node(restated, ir.Size)
+    assert_equivalent(protocol, replace(protocol, definitions=(replace(holds, body=restated),)))
+
+
+def test_own_vote_is_added_with_the_same_value():
+    counted = "2 * (size(s) + 1) > size(node)"
+    text = "protocol p\nprocess node:\n    s: set of node = {}\ninput add(n: node): s := s + {n}\n"
+    text += f"define wins(): {counted}\n"
+    restated = show(declare_majorities(api.parse(text)).definition("wins").body)
+    assert "self" in restated
+    protocol = api.parse(f"{text}safety same: ({restated}) == wins()\ncheck small: 1, 2, 3, 4 nodes\n")
+    assert api.check(protocol).exit_status == 0
+
+
+OWN_VOTE = {
+    "added to the others": ("votes := {self}", "votes := {}", "2 * (size(votes) + 1) > size(node)"),
+    "added if it was cast": (
+        "",
+        "",
+        "2 * (size(votes - {self}) + (if voted_for == self then 1 else 0)) > size(node)",
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spelling", OWN_VOTE)
+def test_election_that_adds_its_own_vote_is_proved(spelling):
+    old, new, test = OWN_VOTE[spelling]
+    protocol = api.parse(ELECTION.replace(old, new).replace("quorum(votes)", test))
+    assert api.prove(protocol, sizes=["any"], query_seconds=120, recovery_seconds=0.01).answer == "proved"
+
+
+COUNTDOWN = """protocol countdown
+process node:
+    left: nat = 0
+action begin: left := size(node) - 1
+action step_on if left > 0: left := left - 1
+safety below: left < size(node)
+"""
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_safe"),
+    [("", "", True), (" if left > 0", "", False), ("(node) - 1", "(node) - 2", False), ("(node) - 1", "(node)", False)],
+)
+def test_countdown_is_proved_for_any_number_unless_it_leaves_its_range(old, new, is_safe):
+    options = ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.3)
+    (size,) = prove(api.parse(COUNTDOWN.replace(old, new)), options).sizes
+    assert not size.refused
+    assert size.proved is is_safe
 
 
 @pytest.mark.parametrize("condition", ["3 * size(s) > 2 * size(node)", "2 * size(s) > size(node) + 1", "size(s) > 1"])

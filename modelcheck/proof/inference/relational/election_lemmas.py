@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from itertools import product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
@@ -26,6 +27,7 @@ from oneleader.modelcheck.proof.inference.relational.number_families import may_
 from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
+from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
     contains_node,
@@ -37,6 +39,7 @@ from oneleader.spec.traversal import (
     substitute_part,
     substitute_self,
     walk_nodes,
+    walk_with_callees,
 )
 from oneleader.spec.types import BOOL, NAT, kind_of
 
@@ -138,10 +141,18 @@ def _iter_quorum_tests(protocol: Protocol, owner: ir.Local, voters: ir.Expressio
     """Yield the spec's predicates on sets, as evaluated by `owner`, applied to `voters`."""
     if (weakest := build_weakest_test(protocol, voters)) is not None:
         yield weakest
-    for definition in protocol.definitions:
+    for definition in _list_used_definitions(protocol):
         is_predicate = definition.body.type == BOOL and [local.type for local in definition.parameters] == [voters.type]
         if is_predicate and definition.kind in (None, kind_of(owner.type)):
             yield ir.Apply(definition.name, None if definition.kind is None else owner, (voters,), BOOL)
+
+
+@lru_cache(maxsize=4)
+def _list_used_definitions(protocol: Protocol) -> tuple[ir.Definition, ...]:
+    """Omit the definitions that nothing calls any more, because their majority tests were rewritten."""
+    code = walk_with_callees(protocol, (protocol.handlers, protocol.properties, protocol.leader))
+    used = {node.definition for node in code if isinstance(node, ir.Apply)}
+    return tuple(item for item in protocol.definitions if item.name in used or item.name.partition(":")[0] == QUORUM)
 
 
 def _iter_elected_by_lemmas(protocol: Protocol) -> Iterator[Lemma]:

@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import reduce
+from functools import lru_cache, reduce
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
-from oneleader.modelcheck.proof.majorities import match_majority_of
+from oneleader.modelcheck.proof.set_sizes import match_majority_of
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import contains_node, inline_definitions, list_free_locals, walk_nodes
 from oneleader.spec.types import NAT, SetType
 
 
-def list_electorates(protocol: Protocol) -> list[ir.Expression]:
+@lru_cache(maxsize=4)
+def list_electorates(protocol: Protocol) -> tuple[ir.Expression, ...]:
     """Return the fixed sets of which a spec tests for a majority, if there are several."""
-    tests = (inline_definitions(test, protocol) for effect in list_effects(protocol) for test in effect.tests)
+    written = dict.fromkeys(test for effect in list_effects(protocol) for test in effect.tests)
+    tests = (inline_definitions(test, protocol) for test in written)
     comparisons = (node for node in walk_nodes(tuple(tests)) if isinstance(node, ir.Compare))
     majorities = filter(None, (match_majority_of(protocol, comparison) for comparison in comparisons))
     electorates = dict.fromkeys(item for majority in majorities for item in _iter_values(majority.electorate))
     fixed = [item for item in electorates if not contains_node(item, ir.Self) and not list_free_locals(item)]
-    return fixed if any(not isinstance(item, ir.Everyone) for item in fixed) and len(fixed) > 1 else []
+    return tuple(fixed) if any(not isinstance(item, ir.Everyone) for item in fixed) and len(fixed) > 1 else ()
 
 
 def build_weakest_test(protocol: Protocol, voters: ir.Expression) -> ir.Expression | None:
