@@ -10,6 +10,7 @@ from typing import assert_never
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, Claim
 from oneleader.modelcheck.proof.counterexamples import ProofFailure, Suggestion
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
+from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
@@ -207,9 +208,10 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
         if proof.uses_membership_theorem:
             yield THEOREM_TEXT
     if proof.counters is not None and (sets := proof.counters.rewriting.sets):
-        yield f"the prover showed that no sender is counted twice in {_name_counters(sets)}, and used sets of senders"
-    if proof.ignored_counters:
-        yield f"the properties hold whatever the value of {_name_counters(proof.ignored_counters)} is"
+        names = " and ".join(counter.text for counter in sets)
+        yield f"the prover showed that no sender is counted twice in {names}, and used sets of senders"
+    for counter in proof.ignored_counters:
+        yield f"the properties hold whatever the value of `{counter.variable}` is" + " otherwise" * bool(counter.phase)
 
 
 def _name_counters(counters: Sequence[VoteCounter]) -> str:
@@ -312,6 +314,8 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
             yield from _describe_missing_clause(proof, failure)
         if any(size.is_unsupported for size in part.sizes) and (ranged := _list_ranged_counters(proof)):
             yield f"Declare {_name_counters(ranged)} as `nat`, because a large cluster would exceed any range."
+        elif not part.is_part_proved and (obstacle := find_obstacle(part.original)):
+            yield from () if part.unproved else [f"{obstacle[0].upper()}{obstacle[1:]}."]
         elif not part.is_part_proved and (line := _find_counted_majority(part.original)):
             yield f"If line {line} tests for a majority, collect the voters in a set and use `quorum(voters)`."
         if any(size.is_unsupported for size in part.sizes):

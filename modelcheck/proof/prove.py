@@ -28,7 +28,7 @@ from oneleader.modelcheck.proof.attempts import (
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.changing_members import add_own_clauses, changes_members, try_theorem
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
-from oneleader.modelcheck.proof.counters.prove import prove_with_counters
+from oneleader.modelcheck.proof.counters.prove import prove_with_counters, shorten_search
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates
@@ -373,8 +373,8 @@ def prove(
     limits: list[str] = []
     if options.search and (proof := prove_with_counters(protocol, options, run, _prove_as_written, limits.append)):
         return proof
-    proof = _prove_as_written(protocol, options, run, is_refuted)
-    return replace(proof, search_limits=(*limits[-1:], *proof.search_limits))
+    proof = _prove_as_written(protocol, shorten_search(options) if limits else options, run, is_refuted)
+    return replace(proof, search_limits=(*limits[:1], *proof.search_limits))
 
 
 def _prove_as_written(

@@ -84,7 +84,7 @@ class Proof:
     @property
     def ignored_counters(self) -> tuple[VoteCounter, ...]:
         """The counters whose tests are assumed to have any outcome."""
-        return () if self.counters is None else self.counters.rewriting.ignored
+        return () if self.counters is None else self.counters.rewriting.approximated
 
     @property
     def uses_membership_theorem(self) -> bool:

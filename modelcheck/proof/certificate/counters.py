@@ -7,7 +7,7 @@ from pathlib import Path
 
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
 from oneleader.modelcheck.proof.certificate.write import COUNTERS
-from oneleader.modelcheck.proof.counters.analysis import find_counters
+from oneleader.modelcheck.proof.counters.analysis import find_counters, list_phased
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network, with_reordering
 from oneleader.modelcheck.proof.recovery.schedule import find_unsupported
@@ -17,15 +17,23 @@ from oneleader.spec.protocol import Protocol
 
 def rebuild_spec(claimed: CertificateContents, original: Protocol, *, is_lemma: bool = False) -> Protocol | None:
     """Return the spec that `proof.elect` or the counting lemma must extend, or None if the manifest is wrong."""
-    told = claimed.manifest.counters
-    if told is None:
+    if claimed.manifest.counters is None:
         return original
-    counters = {counter.name: counter for counter in find_counters(original)}
-    names = (*told.sets, *told.ignored)
-    if len(set(names)) < len(names) or not counters.keys() >= set(names):
+    rewriting = _read_rewriting(claimed, original)
+    return None if rewriting is None else rewrite_counters(original, rewriting, is_lemma=is_lemma)
+
+
+def _read_rewriting(claimed: CertificateContents, original: Protocol) -> Rewriting | None:
+    told = claimed.manifest.counters
+    assert told is not None
+    plain = {counter.name: counter for counter in find_counters(original)}
+    counters = plain | {item.name: item for counter in plain.values() for item in list_phased(original, counter)}
+    if not counters.keys() >= set(told.sets) or not plain.keys() >= set(told.ignored):
         return None
-    rewriting = Rewriting(tuple(counters[name] for name in told.sets), tuple(counters[name] for name in told.ignored))
-    return rewrite_counters(original, rewriting, is_lemma=is_lemma)
+    variables = [(counters[name].kind, counters[name].variable) for name in (*told.sets, *told.ignored)]
+    if len(set(variables)) < len(variables):
+        return None
+    return Rewriting(tuple(counters[name] for name in told.sets), tuple(counters[name] for name in told.ignored))
 
 
 def verify_counter_assumptions(folder: Path, claimed: CertificateContents, original: Protocol) -> Iterator[str]:
@@ -39,7 +47,10 @@ def verify_counter_assumptions(folder: Path, claimed: CertificateContents, origi
         may_weaken and network in (WEAKEST_NETWORK, with_reordering(claimed.network))
     ):
         yield "the obligations assume a network that does not include the certificate's"
-    if manifest.recovery and (manifest.counters.ignored or find_unsupported(original, claimed.network)):
+    rewriting = _read_rewriting(claimed, original)
+    if manifest.recovery and (
+        rewriting is None or rewriting.approximated or find_unsupported(original, claimed.network)
+    ):
         yield "the recovery proofs do not apply to the spec with its counters"
     if not manifest.counters.sets:
         return

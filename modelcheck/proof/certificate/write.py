@@ -234,7 +234,7 @@ def _build_files(proof: Proof, version: str, run: RunContext, contents: Certific
     if proof.counters is not None:
         manifest["counters"] = {
             "sets": [counter.name for counter in proof.counters.rewriting.sets],
-            "ignored": [counter.name for counter in proof.ignored_counters],
+            "ignored": [counter.name for counter in proof.counters.rewriting.ignored],
             "network": network_to_json(proof.network),
         }
         lemma = {} if proof.counters.lemma is None else _build_files(proof.counters.lemma, version, run, contents)

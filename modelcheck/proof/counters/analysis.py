@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import pairwise, takewhile
 
+from oneleader.modelcheck.proof.counters.countdowns import Countdown, match_countdown, match_decrement
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
+    find_nodes,
     inline_definitions,
     iter_subexpressions,
     list_operands,
@@ -16,30 +20,69 @@ from oneleader.spec.traversal import (
     walk_expression,
     walk_with_callees,
 )
-from oneleader.spec.types import BOOL, IntType, NatType, kind_of
+from oneleader.spec.types import BOOL, NAT, EnumType, IntType, NatType, kind_of
+
+
+@immutable
+class Phase:
+    """The states in which a boolean or an enumeration `variable` has some `value`."""
+
+    variable: str
+    value: bool | str
+
+    @property
+    def text(self) -> str:
+        if isinstance(self.value, bool):
+            return self.variable if self.value else f"not {self.variable}"
+        return f"{self.variable} == {self.value}"
 
 
 @immutable
 class VoteCounter:
-    """A `variable` of the process type `kind` that is compared with the number of processes of the type `voters`."""
+    """A `variable` of the process type `kind` that counts processes of the type `voters`, upwards or as a `countdown`.
+
+    If it has a `phase`, its value is relied on only in that phase.
+    """
 
     kind: str
     variable: str
     voters: str
+    countdown: Countdown | None = None
+    phase: Phase | None = None
 
     @property
     def name(self) -> str:
-        return f"{self.kind}.{self.variable}"
+        return f"{self.kind}.{self.variable}" + (f" if {self.phase.text}" if self.phase else "")
+
+    @property
+    def text(self) -> str:
+        return f"`{self.variable}`" + (f" while `{self.phase.text}`" if self.phase else "")
 
     def is_read_by(self, node: object) -> bool:
         return isinstance(node, ir.Read) and (kind_of(node.process.type), node.variable) == (self.kind, self.variable)
 
 
 def find_counters(protocol: Protocol) -> tuple[VoteCounter, ...]:
-    """Return the variables that a handler or the leader condition compares with a number of processes."""
+    """Return the variables that count down from a number of processes, or that are compared with it."""
     expressions = [*_list_expressions(protocol), *([protocol.leader.condition] if protocol.leader else [])]
     tests = (test for item in expressions for test in walk_expression(inline_definitions(item, protocol)))
-    return tuple(dict.fromkeys(filter(None, (_match_test(protocol, test) for test in tests))))
+    compared = filter(None, (_match_test(protocol, test) for test in tests))
+    return tuple({(item.kind, item.variable): item for item in (*compared, *_iter_countdowns(protocol))}.values())
+
+
+def _iter_countdowns(protocol: Protocol) -> Iterator[VoteCounter]:
+    for kind in protocol.kinds:
+        routines = tuple(routine for routine in protocol.routines if routine.kind == kind.name)
+        assignments = list(find_nodes(routines, ir.Assign))
+        receivers = tuple(
+            item for item in routines if isinstance(item, ir.Handler) and isinstance(item.event, ir.OnMessage)
+        )
+        for variable in kind.variables:
+            own = [item for item in assignments if item.variable == variable.name]
+            if variable.type == NAT and not variable.part and (countdown := match_countdown(kind.name, own)):
+                counter = VoteCounter(kind.name, variable.name, countdown.voters, countdown)
+                if increments(protocol, counter, receivers):
+                    yield counter
 
 
 def _list_expressions(protocol: Protocol) -> list[ir.Expression]:
@@ -67,6 +110,15 @@ def _match_test(protocol: Protocol, test: ir.Expression) -> VoteCounter | None:
     return VoteCounter(kind, declared.name, everyone[0].type.of.kind)
 
 
+def is_test(protocol: Protocol, counter: VoteCounter, test: ir.Expression) -> bool:
+    """Return whether an expression compares a counter with the number of voters, or a countdown with a constant."""
+    if counter.countdown is not None and isinstance(test, ir.Compare | ir.OneOf):
+        operands = {item for side in iter_subexpressions(test) for item in _iter_variable_operands(side)}
+        if len(operands) == 1:
+            return counter.is_read_by(operands.pop())
+    return _match_test(protocol, test) == replace(counter, countdown=None, phase=None)
+
+
 def _iter_variable_operands(number: ir.Expression) -> Iterator[ir.Expression]:
     if isinstance(number, ir.Arithmetic):
         yield from _iter_variable_operands(number.left)
@@ -79,7 +131,9 @@ def _iter_variable_operands(number: ir.Expression) -> Iterator[ir.Expression]:
 
 
 def is_increment(counter: VoteCounter, assignment: ir.Assign) -> bool:
-    """Return whether an assignment to a counter adds one to it."""
+    """Return whether an assignment to a counter counts one more process."""
+    if counter.countdown is not None:
+        return match_decrement(assignment) is not None
     value = assignment.value
     if not isinstance(value, ir.Arithmetic) or value.operator is not ir.Operator.PLUS:
         return False
@@ -98,16 +152,76 @@ def list_routines(protocol: Protocol, counter: VoteCounter) -> tuple[ir.Handler 
 
 
 def increments(protocol: Protocol, counter: VoteCounter, code: object) -> bool:
-    """Return whether some code of the counter's process type may add one to it."""
+    """Return whether some code of the counter's process type may count a process in it."""
     return any(is_increment(counter, assignment) for assignment in list_assignments(protocol, counter, code))
 
 
 def can_be_set(protocol: Protocol, counter: VoteCounter) -> bool:
-    """Return whether a counter starts at 0, and is only ever incremented or reset to 0 or 1."""
+    """Return whether a counter starts at 0, and is only ever incremented or reset to 0 or 1, or else is a countdown."""
     return protocol.kind(counter.kind).variable(counter.variable).initial == 0 and all(
-        is_increment(counter, item) or (isinstance(item.value, ir.Constant) and item.value.value in (0, 1))
+        counter.countdown is not None
+        or is_increment(counter, item)
+        or (isinstance(item.value, ir.Constant) and item.value.value in (0, 1))
         for item in list_assignments(protocol, counter, list_routines(protocol, counter))
     )
+
+
+def is_reset(counter: VoteCounter, statement: ir.Statement) -> bool:
+    """Return whether a statement of the counter's process type starts a new count."""
+    is_assigned = isinstance(statement, ir.Assign) and statement.variable == counter.variable
+    return isinstance(statement, ir.Assign) and is_assigned and not is_increment(counter, statement)
+
+
+def _list_blocks(protocol: Protocol, counter: VoteCounter) -> list[tuple[ir.Statement, ...]]:
+    routines = list_routines(protocol, counter)
+    return [item.body for item in (*routines, *find_nodes(routines, ir.Arm), *find_nodes(routines, ir.For))]
+
+
+def list_conditions_after_increment(protocol: Protocol, counter: VoteCounter) -> list[ir.Expression]:
+    """Return the conditions of each `if` that directly follows an increment."""
+    return [
+        condition
+        for block in _list_blocks(protocol, counter)
+        for first, second in pairwise(block)
+        if isinstance(first, ir.Assign) and first.variable == counter.variable and is_increment(counter, first)
+        if isinstance(second, ir.If)
+        for condition in list_operands(second)
+    ]
+
+
+# Phases --------------------------------------------------------------------------------------------------------------
+
+
+def list_phased(protocol: Protocol, counter: VoteCounter) -> list[VoteCounter]:
+    """Return the counter with each phase that always begins with a new count, as the vote after a pre-vote does."""
+    kind = protocol.kind(counter.kind)
+    declared = kind.variable(counter.variable)
+    # An overflow in another phase would be lost, and a restart may enter the phase without resetting a durable counter.
+    if counter.countdown or declared.type != NAT or declared.durable:
+        return []
+    if not is_only_tested(protocol, counter) or not can_be_ignored(protocol, counter):
+        return []
+    variables = [item for item in kind.variables if not item.given and not item.part]
+    phases = [Phase(item.name, value) for item in variables if item.type == BOOL for value in (True, False)]
+    phases += [
+        Phase(item.name, value) for item in variables if isinstance(item.type, EnumType) for value in item.type.values
+    ]
+    return [replace(counter, phase=phase) for phase in phases if _begins_with_reset(protocol, counter, phase)]
+
+
+def _begins_with_reset(protocol: Protocol, counter: VoteCounter, phase: Phase) -> bool:
+    def is_unrelated(statement: ir.Statement) -> bool:
+        is_simple = isinstance(statement, ir.Assign | ir.Send | ir.Broadcast)
+        return is_simple and not any(map(counter.is_read_by, find_nodes(statement, ir.Read)))
+
+    neighbours = [
+        (*takewhile(is_unrelated, block[index:]), *takewhile(is_unrelated, block[index::-1]))
+        for block in _list_blocks(protocol, counter)
+        for index, statement in enumerate(block)
+        if isinstance(statement, ir.Assign) and statement.variable == phase.variable
+        if not isinstance(statement.value, ir.Constant) or statement.value.value == phase.value
+    ]
+    return bool(neighbours) and all(any(is_reset(counter, item) for item in items) for items in neighbours)
 
 
 # Tests ---------------------------------------------------------------------------------------------------------------
@@ -120,12 +234,20 @@ def list_tests(protocol: Protocol, counter: VoteCounter) -> list[ir.Expression]:
 
 def _list_tests_in(protocol: Protocol, counter: VoteCounter, expression: ir.Expression) -> list[ir.Expression]:
     inlined = walk_expression(inline_definitions(expression, protocol))
-    if not any(_match_test(protocol, part) == counter for part in inlined):
+    if not any(is_test(protocol, counter, part) for part in inlined):
         return []
     # The body of a quantifier is evaluated several times, so the quantifier counts as one test.
     repeats = isinstance(expression, ir.Quantification | ir.Comprehension)
     inner = [] if repeats else [_list_tests_in(protocol, counter, part) for part in iter_subexpressions(expression)]
     return [test for tests in inner for test in tests] or ([expression] if expression.type == BOOL else [])
+
+
+def is_only_tested(protocol: Protocol, counter: VoteCounter) -> bool:
+    """Return whether a counter is read only within the text of its tests and of its increments."""
+    assignments = list_assignments(protocol, counter, list_routines(protocol, counter))
+    uses = (*list_tests(protocol, counter), *(item for item in assignments if is_increment(counter, item)))
+    allowed = {read.span for read in find_nodes(uses, ir.Read)}
+    return all(read.span in allowed for read in find_nodes(protocol, ir.Read) if counter.is_read_by(read))
 
 
 def can_be_ignored(protocol: Protocol, counter: VoteCounter) -> bool:

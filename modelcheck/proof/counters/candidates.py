@@ -12,7 +12,7 @@ from typing import Any
 
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, increments
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
 from oneleader.modelcheck.proof.inference.atom import (
     Sample,
     conjoin_expressions,
@@ -23,6 +23,7 @@ from oneleader.modelcheck.proof.inference.atom import (
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, ClauseSource, InvariantPart, Rank
 from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_armed_lemmas
 from oneleader.modelcheck.proof.inference.relational.lemmas import Lemma
+from oneleader.modelcheck.proof.inference.relational.number_families import find_family
 from oneleader.modelcheck.proof.inference.sampled_states import sample_initial_models, sample_reachable_states
 from oneleader.modelcheck.proof.inference.small_state import State
 from oneleader.modelcheck.proof.inference.small_world import Truths
@@ -30,11 +31,13 @@ from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.spec import protocol as ir
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import substitute_locals, walk_nodes, walk_with_callees
-from oneleader.spec.types import BoolType, EnumType, MapType, NatType, OptionType, ProcessType, SetType, Type
+from oneleader.spec.types import BoolType, EnumType, MapType, NatType, OptionType, ProcessType, SetType, Type, kind_of
 
 SAMPLES = 300
 SAMPLE_STRIDE = 5
 """Candidates are evaluated in every Nth sample. The small world refutes the other false ones faster."""
+MAX_CANDIDATES = 5000
+"""The most candidates that are tried. Sampling and encoding many more would take minutes."""
 NUMBERS = range(5)
 Conditions = tuple[ir.Expression, ...]
 
@@ -55,12 +58,16 @@ class CountingClauses(ClauseSource):
         has_history: bool,
         run: RunContext,
     ) -> None:
+        rewritten = settings[FIRST_SIZE].protocol
+        candidates = dict.fromkeys(item for counter in counters for item in _Candidates(original, counter, rewritten))
+        if len(candidates) > MAX_CANDIDATES:
+            raise UnprovableError("too many ways to identify a round")
         models = sample_initial_models(settings[FIRST_SIZE])
         wanted = SAMPLES // len(models) + 1
         samples = [make_sample(model, state) for model in models for state in sample_reachable_states(model, wanted)]
         self.sample_count = len(samples)
         self.lemmas = []
-        for lemma in dict.fromkeys(item for counter in counters for item in _Candidates(original, counter)):
+        for lemma in candidates:
             run.check()
             if all(evaluate(lemma.expression, sample.scope) for sample in samples[::-SAMPLE_STRIDE]):
                 self.lemmas.append(lemma)
@@ -134,9 +141,10 @@ class _Pattern:
 
 
 class _Candidates:
-    """The candidates for one counter. `protocol` is the spec in which it is still a number."""
+    """The candidates for one counter. `protocol` is the spec in which it is still a number, unlike in `rewritten`."""
 
-    def __init__(self, protocol: Protocol, counter: VoteCounter) -> None:
+    def __init__(self, protocol: Protocol, counter: VoteCounter, rewritten: Protocol) -> None:
+        self._rewritten = rewritten
         self._protocol = protocol
         self._counter = counter
         self._owner = ir.Local(-1, "c", ProcessType(counter.kind))
@@ -145,10 +153,15 @@ class _Candidates:
         self._is_counted = ir.Member(self._voter, self._counted)
         self._apart = (_differ(self._voter, self._owner),) if counter.kind == counter.voters else ()
         self._others = {item.variable for item in find_counters(protocol) if item.kind == counter.kind}
-        self._phases: list[Conditions] = [()]
-        self._phases += [(case,) for read in self._list_reads(self._owner) for case in _list_cases(read)]
         handlers = [(item.event.message, item) for item in protocol.handlers if isinstance(item.event, ir.OnMessage)]
-        replies = {name for name, item in handlers if item.kind == counter.kind and increments(protocol, counter, item)}
+        counting = [
+            pair for pair in handlers if pair[1].kind == counter.kind and increments(protocol, counter, pair[1])
+        ]
+        replies = {name for name, _ in counting}
+        nodes = walk_with_callees(protocol, tuple(item for _, item in counting))
+        tested = {node.variable for node in nodes if isinstance(node, ir.Read)}
+        modes = [read for read in self._list_reads(self._owner) if read.variable in tested]
+        self._phases: list[Conditions] = [(), *((case,) for read in modes for case in _list_cases(read))]
         requests = {name for name, item in handlers if _sends(protocol, item, replies)}
         inward, outward = (counter.voters, counter.kind), (counter.kind, counter.voters)
         messages = protocol.messages
@@ -166,6 +179,8 @@ class _Candidates:
             yield from self._iter_answered(reply)
             yield from self._iter_remembered(reply)
         yield from self._iter_counted()
+        yield from self._iter_started()
+        yield from _iter_positive_fields(self._rewritten)
         yield from iter_armed_lemmas(self._protocol)
 
     def _list_reads(self, process: ir.Local) -> list[ir.Read]:
@@ -175,6 +190,15 @@ class _Candidates:
 
     def _list_rounds(self, process: ir.Local) -> list[ir.Read]:
         return [read for read in self._list_reads(process) if isinstance(read.type, NatType)]
+
+    def _pair_rounds(self, message: _Pattern, process: ir.Local) -> list[tuple[ir.Local, ir.Read]]:
+        """Return each number in a message with each variable that the spec copies it to or compares it with."""
+        kind = kind_of(process.type)
+        return [
+            (field, read)
+            for field, read in product(message.rounds, self._list_rounds(process))
+            if (kind, read.variable) in find_family(self._protocol, (message.name, message.fields.index(field)))
+        ]
 
     def _list_marks(self) -> list[ir.Expression]:
         """Return the conditions by which a voter may remember that it has replied."""
@@ -195,7 +219,7 @@ class _Candidates:
             for key in first.list_keys():
                 once = first.quantify(both, _differ_somewhere(key, [renaming[field] for field in key]), second)
                 yield Lemma(once, f"one_{name}_per_round", f"a link holds at most one {name} message per round")
-            for field, current in product(first.rounds, self._list_rounds(self._owner)):
+            for field, current in self._pair_rounds(first, self._owner):
                 begun = first.quantify(conditions, ir.Compare(ir.Comparison.LESS_EQUAL, field, current))
                 yield Lemma(begun, f"{name}_round_has_begun", f"no {name} message belongs to a future round")
                 for phase in self._phases:
@@ -208,8 +232,10 @@ class _Candidates:
 
     def _iter_nested(self, message: _Pattern, conditions: Conditions) -> Iterator[Lemma]:
         """Yield the like for rounds that are numbered within a term, and may start again in the next."""
-        name, currents = message.name, permutations(self._list_rounds(self._owner), 2)
-        for (outer, inner), (term, current), phase in product(permutations(message.rounds, 2), currents, self._phases):
+        name, pairs = message.name, permutations(self._pair_rounds(message, self._owner), 2)
+        for ((outer, term), (inner, current)), phase in product(pairs, self._phases):
+            if outer == inner or term == current:
+                continue
             premises = (*conditions, *phase, equality(outer, term))
             begun = message.quantify(premises, ir.Compare(ir.Comparison.LESS_EQUAL, inner, current))
             yield Lemma(begun, f"{name}_round_has_begun", f"no {name} message belongs to a future round")
@@ -232,7 +258,7 @@ class _Candidates:
     def _iter_remembered(self, reply: _Pattern) -> Iterator[Lemma]:
         """Yield that a voter remembers the round in which it has replied."""
         role = f"the sender of {reply.name} remembers that it has replied"
-        for conditions, field, seen in product(reply.list_filters(), reply.rounds, self._list_rounds(self._voter)):
+        for conditions, (field, seen) in product(reply.list_filters(), self._pair_rounds(reply, self._voter)):
             reached = ir.Compare(ir.Comparison.LESS_EQUAL, field, seen)
             yield Lemma(reply.quantify(conditions, reached), f"{reply.name}_is_remembered", role)
             for mark in self._list_marks():
@@ -243,6 +269,10 @@ class _Candidates:
         """Yield what the counting process and a counted voter remember about the vote."""
         facts: list[tuple[Conditions, ir.Expression]] = [((), apart) for apart in self._apart]
         for current, seen in product(self._list_rounds(self._owner), self._list_rounds(self._voter)):
+            if (self._counter.voters, seen.variable) not in find_family(
+                self._protocol, (self._counter.kind, current.variable)
+            ):
+                continue
             facts.append((self._apart, ir.Compare(ir.Comparison.LESS_EQUAL, current, seen)))
             facts += [((*self._apart, equality(current, seen)), mark) for mark in self._list_marks()]
         for read in self._list_reads(self._owner):
@@ -262,6 +292,36 @@ class _Candidates:
             )
             expression = ir.Quantification(ir.Quantifier.FORALL, self._owner, everyone, body)
             yield Lemma(expression, f"{self._counter.variable}_is_remembered", "a counted vote is remembered")
+
+    def _iter_started(self) -> Iterator[Lemma]:
+        """Yield that a countdown has been started in some phase, or as long as a reply is awaited."""
+        kind, everyone = self._counter.kind, ir.Everyone(SetType(ProcessType(self._counter.kind)))
+        own = {item.name for item in self._protocol.kind(kind).variables}
+        flags = [item for item in self._rewritten.kind(kind).variables if item.name not in own]
+        sets = [read for read in self._list_reads(self._owner) if read.type == self._counted.type]
+        phases = [
+            *self._phases,
+            *((_differ(read, ir.SetOf((), read.type)),) for read in sets if isinstance(read.type, SetType)),
+        ]
+        name, role = f"{self._counter.variable}_is_started", "a countdown is started before it counts"
+        for flag in flags if self._counter.countdown else ():
+            is_started = ir.Read(self._owner, flag.name, flag.type)
+            for phase in phases:
+                body = _imply(phase, is_started)
+                yield Lemma(ir.Quantification(ir.Quantifier.FORALL, self._owner, everyone, body), name, role)
+
+
+def _iter_positive_fields(protocol: Protocol) -> Iterator[Lemma]:
+    """Yield that a number in a message is not 0, because the lemma also has to exclude an underflow in `term - 1`."""
+    for handler in protocol.handlers:
+        nodes = tuple(node for node in walk_with_callees(protocol, handler) if isinstance(node, ir.Arithmetic))
+        if isinstance(handler.event, ir.OnMessage) and any(node.operator is ir.Operator.MINUS for node in nodes):
+            message = protocol.message(handler.event.message)
+            sender = ir.Local(-1, "p", ProcessType(message.sender))
+            pattern = _Pattern(message, sender, ir.Local(-2, "q", ProcessType(message.receiver)), -100)
+            for field in pattern.rounds:
+                is_positive = pattern.quantify((), _differ(field, ir.Constant(0, field.type)))
+                yield Lemma(is_positive, f"{message.name}_is_positive", f"`{field.name}` in {message.name} is never 0")
 
 
 def _sends(protocol: Protocol, handler: ir.Handler, messages: set[str]) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -19,8 +19,9 @@ from oneleader.modelcheck.proof.attempts import (
     make_setting,
     make_unattempted_proof,
 )
-from oneleader.modelcheck.proof.counters.analysis import find_counters
+from oneleader.modelcheck.proof.counters.analysis import find_counters, list_phased
 from oneleader.modelcheck.proof.counters.candidates import CountingClauses
+from oneleader.modelcheck.proof.counters.obstacles import USE_A_SET, decides_leadership, find_obstacle, needs_rewriting
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
@@ -30,13 +31,15 @@ from oneleader.modelcheck.proof.networks import with_reordering
 from oneleader.modelcheck.proof.result import CounterProof, Proof
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assumptions
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import PropertyKind, Protocol
+from oneleader.spec.protocol import Property, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
 
 MAX_COUNTERS = 4
 """The most counters in a spec. Every subset of them may be tried as the one that becomes sets."""
 TIME_SHARE = 0.8
 """The fraction of the search time for rewritten specs. The rest is left for the spec as it is written."""
+UNPROMISING_SHARE = 0.05
+"""The fraction of the search time for a spec in which the counter that decides the election has not become a set."""
 
 Prover = Callable[[Protocol, ProofOptions, RunContext], Proof]
 
@@ -46,22 +49,27 @@ def prove_with_counters(
 ) -> Proof | None:
     """Return a proof for at least one size, or None if the spec has no counters or rewriting them does not help.
 
-    `prove` proves a rewritten spec, and `report_limit` receives the reason why a rewriting fails.
+    `prove` proves a rewritten spec, and `report_limit` receives the reason why the counter that decides the election
+    cannot become a set.
     """
+    if not _list_invariants(protocol) and (obstacle := find_obstacle(protocol)):
+        run.report(obstacle)
+        report_limit(obstacle)
     now = time.monotonic()
     options = replace(options, search_deadline=now + TIME_SHARE * (options.search_deadline - now))
     network = resolve_assumptions(protocol, options.network, options.faults).network
     best: Proof | None = None
-    for rewriting in _iter_rewritings(protocol):
+    for rewriting in _list_rewritings(protocol):
         rewritten = rewrite_counters(protocol, rewriting)
-        if rewritten is None or (rewriting.ignored and _is_violated(rewritten, options, run)):
+        if rewritten is None or (rewriting.approximated and _is_violated(rewritten, options, run)):
             continue
         lemma = _prove_lemma(protocol, rewriting, options, run) if rewriting.sets else None
-        names = " and ".join(f"`{counter.variable}`" for counter in rewriting.sets)
         if rewriting.sets and lemma is None:
-            report_limit(f"the prover could not show that no sender is counted twice in {names}")
+            if deciding := [counter.text for counter in rewriting.sets if decides_leadership(protocol, counter)]:
+                report_limit(f"the prover could not show that no sender is counted twice in {deciding[0]}; {USE_A_SET}")
             continue
-        proof = prove(rewritten, options, run)
+        is_promising = not any(decides_leadership(protocol, counter) for counter in rewriting.ignored)
+        proof = prove(rewritten, options if is_promising else shorten_search(options), run)
         proved = {size.size for part in proof.parts for size in part.sizes if size.proved}
         if lemma is not None and not all(_covers(lemma, size) for size in proved):
             continue
@@ -75,21 +83,40 @@ def prove_with_counters(
     return best
 
 
+def shorten_search(options: ProofOptions) -> ProofOptions:
+    """Leave little time for a search that is unlikely to cover any number of processes, if that is requested."""
+    if None not in options.sizes:
+        return options
+    return replace(options, search_seconds=UNPROMISING_SHARE * options.search_seconds).start_clock()
+
+
+def _list_invariants(protocol: Protocol) -> tuple[Property, ...]:
+    return tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
+
+
 def _omit_line_numbers(proof: Proof) -> Proof:
     """Remove the locations of unsupported constructs, which are those of a text that the user does not have."""
     sizes = (replace(size, refused=re.sub(r" \(line \d+\)$", "", size.refused)) for size in proof.sizes)
     return replace(proof, sizes=tuple(sizes))
 
 
-def _iter_rewritings(protocol: Protocol) -> Iterator[Rewriting]:
-    """Yield the ways to rewrite the counters, most exact first. A spec whose invariants mention them keeps them."""
-    counters = find_counters(protocol)
-    invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
-    is_explained = any(item.is_read_by(node) for node in walk_with_callees(protocol, invariants) for item in counters)
-    if 0 < len(counters) <= MAX_COUNTERS and not is_explained:
-        for number in reversed(range(len(counters) + 1)):
-            for sets in combinations(counters, number):
-                yield Rewriting(sets, tuple(counter for counter in counters if counter not in sets))
+def _list_rewritings(protocol: Protocol) -> list[Rewriting]:
+    """Return the ways to rewrite the counters, most exact first. A spec whose invariants mention them keeps them."""
+    counters = [counter for counter in find_counters(protocol) if needs_rewriting(protocol, counter)]
+    explained = walk_with_callees(protocol, _list_invariants(protocol))
+    if not 0 < len(counters) <= MAX_COUNTERS or any(item.is_read_by(node) for node in explained for item in counters):
+        return []
+    rewritings = [
+        Rewriting(sets, tuple(counter for counter in counters if counter not in sets))
+        for number in reversed(range(len(counters) + 1))
+        for sets in combinations(counters, number)
+    ]
+    deciding = [counter for counter in counters if decides_leadership(protocol, counter)]
+    for counter in deciding:
+        others = tuple(other for other in counters if other != counter)
+        rewritings += [Rewriting((phased, *others), ()) for phased in list_phased(protocol, counter)]
+    # Ignoring such a counter is rarely safe, but the violation may need more processes than a short search has.
+    return sorted(rewritings, key=lambda rewriting: sum(counter in deciding for counter in rewriting.ignored))
 
 
 def _is_violated(protocol: Protocol, options: ProofOptions, run: RunContext) -> bool:
@@ -106,9 +133,9 @@ def _covers(lemma: Proof, size: int | None) -> bool:
 def _prove_lemma(original: Protocol, rewriting: Rewriting, options: ProofOptions, run: RunContext) -> Proof | None:
     """Prove that no sender is counted twice, for any number of processes or else for the requested sizes."""
     protocol = rewrite_counters(original, rewriting, is_lemma=True)
-    if protocol is None:
+    if protocol is None or _is_violated(protocol, options, run):
         return None
-    run.report(f"proving that no sender is counted twice in {', '.join(item.variable for item in rewriting.sets)}")
+    run.report(f"proving that no sender is counted twice in {', '.join(item.text for item in rewriting.sets)}")
     requested = resolve_assumptions(original, options.network, options.faults)
     assumptions = replace(requested, network=with_reordering(requested.network))
     source = partial(CountingClauses, original, rewriting.sets)

@@ -10,8 +10,9 @@ import re
 from collections.abc import Iterator, Mapping
 from itertools import count
 
-from oneleader.modelcheck.proof.counters import analysis
+from oneleader.modelcheck.proof.counters import analysis, countdowns
 from oneleader.modelcheck.proof.counters.analysis import VoteCounter
+from oneleader.modelcheck.proof.counters.countdowns import Countdown
 from oneleader.modelcheck.proof.inferred_clauses import USER_CLAUSES_HEADING
 from oneleader.modelcheck.proof.majorities import rewrite_majorities
 from oneleader.spec import protocol as ir
@@ -36,6 +37,11 @@ class Rewriting:
 
     sets: tuple[VoteCounter, ...]
     ignored: tuple[VoteCounter, ...]
+
+    @property
+    def approximated(self) -> tuple[VoteCounter, ...]:
+        """The counters whose tests have any outcome, always or outside their phase."""
+        return (*(counter for counter in self.sets if counter.phase), *self.ignored)
 
 
 def rewrite_counters(protocol: Protocol, rewriting: Rewriting, *, is_lemma: bool = False) -> Protocol | None:
@@ -64,7 +70,7 @@ def _omits_own_vote(protocol: Protocol, counter: VoteCounter) -> bool:
 
     assignments = analysis.list_assignments(protocol, counter, analysis.list_routines(protocol, counter))
     is_reset_to_one = any(isinstance(item.value, ir.Constant) and item.value.value == 1 for item in assignments)
-    if is_reset_to_one or counter.kind != counter.voters:
+    if is_reset_to_one or counter.countdown or counter.kind != counter.voters:
         return False
     return is_size_needed(frozenset()) and not is_size_needed(frozenset({counter}))
 
@@ -81,6 +87,7 @@ class _Rewriter:
         self._declarations: list[str] = []
         self._words = set(re.findall(r"\w+", _split_clauses(protocol.source.text)[0]))
         self._sender = self._choose_name("counted_sender")
+        self._started: dict[VoteCounter, str] = {}
 
     def rewrite(self, rewriting: Rewriting) -> Protocol:
         """Return the rewritten spec. Raises SpecError."""
@@ -88,7 +95,7 @@ class _Rewriter:
             self._declare_set(counter)
         self._rewrite_assignments(rewriting.sets)
         self._mention_quorums(rewriting.sets)
-        for counter in rewriting.ignored:
+        for counter in rewriting.approximated:
             self._ignore(counter)
         self._remove_bounds(rewriting.sets)
         self._remove_claims()
@@ -109,12 +116,68 @@ class _Rewriter:
     def _declare_set(self, counter: VoteCounter) -> None:
         member = self._find_member(counter)
         self._edits[member.name.span.to(member.initial.span)] = f"{counter.variable}: set of {counter.voters} = {{}}"
+        if counter.countdown is not None:
+            self._rewrite_countdown(counter, counter.countdown)
+            return
         for read in filter(counter.is_read_by, find_nodes(self._protocol, ir.Read)):
             if read.span == NOWHERE:
                 continue
             text = _get_text(self._protocol.source, read.span)
             is_own = counter in self._without_self and isinstance(read.process, ir.Self)
             self._edits[read.span] = f"(size({text} + {{self}}) - 1)" if is_own else f"size({text})"
+
+    def _declare_flag(self, counter: VoteCounter, stem: str, *, is_durable: bool = False) -> str:
+        """Add a boolean variable in front of a counter, and return its name."""
+        name, number = self._choose_name(stem), self._find_member(counter).span.line
+        line = self._protocol.source.line(number)
+        indent = line[: len(line) - len(line.lstrip())]
+        self._edits[Span(number, 1, number, 1)] = f"{indent}{'durable ' * is_durable}{name}: bool = false\n"
+        return name
+
+    def _rewrite_countdown(self, counter: VoteCounter, countdown: Countdown) -> None:
+        """Rewrite the reads of a countdown. It is 0 until it is started, which a flag records."""
+        protocol, source = self._protocol, self._protocol.source
+        is_durable = self._find_member(counter).durable
+        flag = self._started[counter] = self._declare_flag(
+            counter, f"{counter.variable}_started", is_durable=is_durable
+        )
+        # The counting lemma shows that a countdown has been started whenever it is decremented.
+        decremented = tuple(analysis.list_conditions_after_increment(protocol, counter))
+        known = {read.span for read in find_nodes(decremented, ir.Read)}
+
+        def guard(read: ir.Read, started: str, otherwise: str) -> str:
+            owner = _get_text(source, read.span).removesuffix(counter.variable)
+            return started if read.span in known else f"(if {owner}{flag} then {started} else {otherwise})"
+
+        for read in filter(counter.is_read_by, find_nodes(protocol, ir.Read)):
+            if read.span != NOWHERE:
+                self._edits[read.span] = guard(
+                    read, countdowns.format_value(countdown, _get_text(source, read.span)), "0"
+                )
+        for test in find_nodes(protocol, ir.Compare):
+            reads = list(find_nodes(test, ir.Read))
+            if len(reads) != 1 or not counter.is_read_by(read := reads[0]) or NOWHERE in (test.span, read.span):
+                continue
+            counted = _get_text(source, read.span)
+            if limit := countdowns.read_limit(test):
+                text = guard(read, countdowns.format_at_most(countdown, counted, limit[0]), "true")
+                self._edits[test.span] = f"(not {text})" if limit[1] else text
+            elif analysis.is_test(protocol, counter, test):
+                # A majority test is recognized only if the choice is outside the comparison.
+                whole, part = _locate(source, test.span), _locate(source, read.span)
+                before, after = source.text[whole.start : part.start], source.text[part.stop : whole.stop]
+                values = countdowns.format_value(countdown, counted), "0"
+                self._edits[test.span] = guard(read, *(f"({before}{value}{after})" for value in values))
+
+    def _declare_reset(self, counter: VoteCounter, countdown: Countdown) -> str:
+        """Add the procedure that starts a countdown or sets it to 0, and return its name."""
+        name, parameter = self._choose_name(f"reset_{counter.variable}"), self._choose_name("is_started")
+        self._declarations.append(
+            f"procedure {name}({parameter}: bool) at {counter.kind}:\n"
+            f"    {self._started[counter]} := {parameter}\n"
+            f"    {counter.variable} := {'{self}' if countdown.counts_self else '{}'}"
+        )
+        return name
 
     def _mention_quorums(self, counters: tuple[VoteCounter, ...]) -> None:
         """Bring in the built-in quorums, without which the prover does not recognize a majority test."""
@@ -128,7 +191,13 @@ class _Rewriter:
         lines = [f"{variable} := {variable} + {{{sender}}}"]
         declared = self._protocol.kind(counter.kind).variable(variable).type
         if self._is_lemma:
-            lines.insert(0, f"assert {sender} not in {variable}" + " + {self}" * (counter in self._without_self))
+            is_new = f"{sender} not in {variable}" + " + {self}" * (counter in self._without_self)
+            premise = f"({counter.phase.text}) implies " if counter.phase else ""
+            lines.insert(
+                0, f"assert {premise}{is_new}" + (f" and {self._started[counter]}" if counter.countdown else "")
+            )
+        elif counter.countdown and (in_range := countdowns.format_range_check(counter.countdown, variable)):
+            lines.append(f"assert {in_range}")
         elif isinstance(declared, IntType):
             lines.append(f"assert size({variable}) <= {declared.high}")
         header = f"procedure {name}({sender}: {counter.voters}) at {counter.kind}:"
@@ -139,6 +208,7 @@ class _Rewriter:
         """Rewrite resets and increments, and pass the sender to each procedure that increments a counter."""
         protocol = self._protocol
         adders = {counter: self._declare_increment(counter) for counter in counters}
+        resets = {counter: self._declare_reset(counter, counter.countdown) for counter in counters if counter.countdown}
         counting = {
             procedure.name: counter
             for counter in counters
@@ -156,7 +226,9 @@ class _Rewriter:
                     sender = self._name_sender(counter, routine, statement)
                     self._insert_first(statement.span, sender, has_others=bool(statement.arguments))
                 elif isinstance(statement, ir.Assign) and (counter := own.get(statement.variable)):
-                    if isinstance(statement.value, ir.Constant):
+                    if counter in resets and analysis.is_reset(counter, statement):
+                        text = f"{resets[counter]}({'false' if isinstance(statement.value, ir.Constant) else 'true'})"
+                    elif isinstance(statement.value, ir.Constant):
                         text = f"{counter.variable} := {'{self}' if statement.value.value else '{}'}"
                     else:
                         text = f"{adders[counter]}({self._name_sender(counter, routine, statement)})"
@@ -164,10 +236,8 @@ class _Rewriter:
 
     def _name_sender(self, counter: VoteCounter, routine: ir.Handler | ir.Procedure, statement: ir.Statement) -> str:
         """Return the process that a statement counts. A wrong guess only makes the counting lemma false."""
-        for earlier in _iter_preceding(routine.body, statement):
-            assignments = analysis.list_assignments(self._protocol, counter, earlier)
-            if isinstance(earlier, ir.Assign) and assignments and isinstance(earlier.value, ir.Constant):
-                return "self"
+        if any(analysis.is_reset(counter, earlier) for earlier in _iter_preceding(routine.body, statement)):
+            return "self"
         if isinstance(routine, ir.Procedure):
             return self._sender
         if not isinstance(routine.event, ir.OnMessage):
@@ -183,14 +253,22 @@ class _Rewriter:
         self._edits[Span(start.line, column, start.line, column)] = text + ", " * has_others
 
     def _ignore(self, counter: VoteCounter) -> None:
-        outcome = self._choose_name(f"enough_{counter.variable}")
+        """Let an input decide the tests of a counter, except in its phase."""
+        protocol = self._protocol
+        outcome = self._declare_flag(counter, f"enough_{counter.variable}")
         action, parameter = self._choose_name(f"choose_{outcome}"), self._choose_name("outcome")
-        for test in analysis.list_tests(self._protocol, counter):
-            self._edits[test.span] = f"({outcome})"
-        member = self._find_member(counter)
-        line = self._protocol.source.line(member.span.line)
-        start = Span(member.span.line, 1, member.span.line, 1)
-        self._edits[start] = f"{line[: len(line) - len(line.lstrip())]}{outcome}: bool = false\n"
+        for span in (test.span for test in analysis.list_tests(protocol, counter)):
+            if counter.phase is None:
+                self._edits[span] = f"({outcome})"
+            else:
+                phase = f"({counter.phase.text})"
+                self._edits[Span(span.line, span.column, span.line, span.column)] = f"(({phase} and ("
+                end = Span(span.end_line, span.end_column, span.end_line, span.end_column)
+                self._edits[end] = f")) or (not {phase} and {outcome}))"
+        # The assignments of such a countdown cannot fail, and a proof for any number of processes cannot encode them.
+        if counter.countdown and counter.countdown.is_floored and analysis.is_only_tested(protocol, counter):
+            for assignment in analysis.list_assignments(protocol, counter, analysis.list_routines(protocol, counter)):
+                self._edits[assignment.span] = "pass"
         self._declarations.append(f"input {action}({parameter}: bool) at {counter.kind}:\n    {outcome} := {parameter}")
 
     def _remove_bounds(self, counters: tuple[VoteCounter, ...]) -> None:

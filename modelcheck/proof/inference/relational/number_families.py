@@ -27,8 +27,12 @@ def are_related(protocol: Protocol, first: tuple[Fact, ir.Expression], second: t
 
 def list_families(protocol: Protocol, columns: Iterable[tuple[Fact, ir.Expression]]) -> list[frozenset[Place]]:
     """Return the family of the number in each column."""
-    families = _find_families(protocol)
-    return [families.get(place, frozenset((place,))) for place in starmap(_locate_column, columns)]
+    return [find_family(protocol, place) for place in starmap(_locate_column, columns)]
+
+
+def find_family(protocol: Protocol, place: Place) -> frozenset[Place]:
+    """Return the places whose numbers the spec copies to a place or compares with it, and the place itself."""
+    return _find_families(protocol).get(place, frozenset((place,)))
 
 
 def may_equal(protocol: Protocol, first: tuple[Fact, ir.Expression], second: tuple[Fact, ir.Expression]) -> bool:

@@ -80,3 +80,67 @@ PRE_VOTE = edit(
     ("votes <= 3, channel <= 2", "votes <= 3, willing <= 2, channel <= 1, without restart"),
 )
 """Answers to an earlier pre-vote are counted again, which is harmless."""
+
+COUNTDOWN = edit(
+    ONE_REQUEST,
+    ("votes := votes + 1", "votes := max(votes - 2, 0)"),
+    ("2 * votes > size(node)", "votes == 0"),
+    ("votes := 0", "votes := size(node) + 1"),
+    ("votes <= 3", "votes <= 4"),
+)
+"""The counter holds twice the number of votes that are still needed."""
+PENDING = edit(
+    ONE_REQUEST,
+    ("votes := votes + 1\n    if 2 * votes > size(node):\n        role := leader", "votes := votes - 1"),
+    ("    votes := 0\n    count_vote()\n", "    votes := size(node) - 1\n"),
+    ("leader if", "action win if role == candidate and 2 * votes < size(node): role := leader\nleader if"),
+)
+"""The counter holds the number of nodes that have not granted their vote."""
+BALLOTS = edit(
+    REMEMBERED,
+    ("    votes: nat", "    willing: nat = 0\n    votes: nat"),
+    ("votes := votes + 1", "votes := max(votes - 2, 0)"),
+    ("2 * votes > size(node)", "votes == 0"),
+    ("    votes := 0\n    count_vote()\n", "    votes := size(node) - 1\n"),
+    ("network:", "message agree()\nnetwork:"),
+    (
+        "action stand if role != leader:",
+        (
+            "action sound_out:\n    willing := size(node) - 1\n    broadcast agree()\n"
+            "on agree() from v: willing := max(willing - 2, 0)\n"
+            "action stand if role != leader and willing == 0:"
+        ),
+    ),
+    ("votes <= 3", "votes <= 3, willing <= 2, without restart"),
+)
+"""A set guards the countdown of the vote, while that of the pre-vote counts duplicates."""
+REJECTIONS = edit(
+    ONE_REQUEST,
+    ("    votes: nat", "    rejected: nat = 0\n    votes: nat"),
+    ("    votes := 0\n", "    rejected := 0\n    votes := 0\n"),
+    (
+        "leader if",
+        (
+            "on reply(t, granted) from v if role == candidate and t == term and not granted:\n"
+            "    rejected := rejected + 1\n    if 2 * rejected > size(node):\n        role := follower\nleader if"
+        ),
+    ),
+    ("votes <= 3", "votes <= 3, rejected <= 2"),
+)
+SHARED = edit(
+    ONE_REQUEST,
+    ("follower | candidate", "follower | hopeful | candidate"),
+    ("network:", "message ask()\nmessage agree()\nnetwork:"),
+    (
+        "action stand if role != leader:",
+        (
+            "action sound_out if role != leader:\n    role := hopeful\n    votes := 1\n    broadcast ask()\n"
+            "on ask() from c: send agree() to c\n"
+            "on agree() from v if role == hopeful: votes := votes + 1\n"
+            "action stand if role == hopeful and 2 * votes > size(node):"
+        ),
+    ),
+    ("    votes := 0\n    count_vote()\n", "    votes := 1\n"),
+    ("channel <= 2", "channel <= 1, without restart"),
+)
+"""One counter serves the pre-vote, in which an answer may be counted twice, and then the vote."""

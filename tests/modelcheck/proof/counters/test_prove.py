@@ -22,7 +22,9 @@ def list_rewritten(result):
     return [[counter.variable for counter in counters] for counters in (rewriting.sets, rewriting.ignored)]
 
 
-@pytest.mark.parametrize("name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY"])
+@pytest.mark.parametrize(
+    "name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY", "COUNTDOWN", "PENDING"]
+)
 def test_a_counter_is_proved_for_any_number_of_nodes(name):
     result = prove(getattr(specs, name))
     assert result.answer == "proved"
@@ -35,6 +37,38 @@ def test_a_counter_that_safety_does_not_need_is_ignored():
     assert result.answer == "proved"
     assert list_rewritten(result) == [["votes"], ["willing"]]
     assert result.to_json()["recovery"] == []
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [("REJECTIONS", [["votes"], ["rejected"]]), ("BALLOTS", [["votes"], ["willing"]]), ("SHARED", [["votes"], []])],
+)
+def test_two_counts_are_proved_and_rechecked(name, expected, tmp_path):
+    result = prove(getattr(specs, name), recovery_seconds=0.01)
+    assert result.answer == "proved"
+    assert list_rewritten(result) == expected
+    result.write_certificate(tmp_path / "certificate")
+    assert api.recheck(tmp_path / "certificate", api.parse(getattr(specs, name))).exit_status == 0
+
+
+@pytest.mark.parametrize(
+    ("name", "change"),
+    [
+        ("COUNTDOWN", ("votes == 0", "votes <= 1")),
+        ("PENDING", ("2 * votes < size(node)", "2 * votes <= size(node)")),
+        ("BALLOTS", (" and v not in heard", "")),
+        ("REJECTIONS", ("        role := follower\nleader if", "        role := leader\nleader if")),
+        ("SHARED", ("from v if role == hopeful:", "from v if role in {hopeful, candidate}:")),
+    ],
+)
+def test_a_broken_count_is_not_proved_even_without_a_check(name, change):
+    text = specs.edit(getattr(specs, name), change).partition("check small")[0]
+    assert prove(text, search_seconds=30).answer != "proved"
+
+
+def test_an_unsupported_counter_is_named_in_the_result():
+    text = specs.edit(specs.ONE_REQUEST, ("votes := 0", "votes := term - term"))
+    assert "The counter `votes`" in prove(text, search_seconds=20).to_text()
 
 
 def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
