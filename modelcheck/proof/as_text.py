@@ -210,8 +210,10 @@ def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[st
     if proof.counters is not None and (sets := proof.counters.rewriting.sets):
         names = " and ".join(counter.text for counter in sets)
         yield f"the prover showed that no sender is counted twice in {names}, and used sets of senders"
-    for counter in proof.ignored_counters:
-        yield f"the properties hold whatever the value of `{counter.variable}` is" + " otherwise" * bool(counter.phase)
+        if phased := [counter for counter in sets if counter.phase]:
+            yield f"at other times, the properties hold whatever the value of {_name_counters(phased)} is"
+    if proof.counters is not None and (ignored := proof.counters.rewriting.ignored):
+        yield f"the properties hold whatever the value of {_name_counters(ignored)} is"
 
 
 def _name_counters(counters: Sequence[VoteCounter]) -> str:

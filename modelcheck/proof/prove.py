@@ -280,7 +280,10 @@ def _plan_induction(attempts: Attempts, is_refuted: Refuter | None) -> Iterator[
     yield Strategy("applying the theorem about membership change", try_theorem, changes_members)
     yield Strategy("adding the spec's own clauses", add_own_clauses, lambda _: bool(attempts.reduced), search_deadline)
     yield Strategy(
-        "checking that the search supports the spec", searches.check_searchable, searches.has_variable_arithmetic
+        "checking that the search supports the spec",
+        searches.check_searchable,
+        searches.has_variable_arithmetic,
+        search_deadline,
     )
     # This is a generator, so the strategies above have run by now.
     for search in plan_searches(attempts.protocol, attempts.assumptions) if attempts.is_searchable else ():

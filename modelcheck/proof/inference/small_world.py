@@ -75,6 +75,7 @@ class SmallWorld:
         self, setting: Setting, numbers: Sequence[int], run: RunContext = DEFAULT_RUN, slot_count: int = PAYLOAD_SLOTS
     ) -> None:
         self.setting = setting
+        self._run = run
         self.clauses = OrderEncodingBuilder(setting, numbers, _list_clock_ranges(setting), run)
         slot_count = max(PAYLOAD_SLOTS, min(slot_count, len(numbers)))  # The slots of tokens need distinct numbers.
         self.slots: dict[str, list[Payload]] = {}
@@ -237,6 +238,7 @@ class SmallWorld:
         return logic.replace_quantifiers(part, self._expand_quantifier, self._plain)
 
     def _expand_quantifier(self, quantifier: logic.Term) -> logic.Term:
+        self._run.check()
         *bound, body = quantifier.arguments
         if quantifier.operator == "exists" and bound[0].sort.startswith(quorum_sort("")):
             instances = self._iter_quorum_instances(*quantifier.arguments)
