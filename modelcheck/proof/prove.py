@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.attempts import (
 from oneleader.modelcheck.proof.attempts import ProofOptions as ProofOptions
 from oneleader.modelcheck.proof.changing_members import add_own_clauses, changes_members, try_theorem
 from oneleader.modelcheck.proof.counterexamples import FailedProof, ProofFailure
+from oneleader.modelcheck.proof.counters.obstacles import find_obstacle
 from oneleader.modelcheck.proof.counters.prove import prove_with_counters, shorten_search
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
@@ -430,5 +431,7 @@ def explain_failed_proof(proof: Proof, options: ProofOptions, run: RunContext = 
     """Return the best explanation for a failed proof that is found within the time limit."""
     is_bare = all(claim.kind is not PropertyKind.INVARIANT for claim in proof.protocol.properties)
     has_templates = options.search and is_bare and any(describe_lease_templates(proof))
-    failure = run_strategies(LEASE_EXPLANATIONS if has_templates else EXPLANATIONS, FailedProof(proof, options), run)
+    # The remedy for an unsupported counter is to rewrite it, which a counterexample to induction does not show.
+    explanations = EXPLANATIONS[:-1] if options.search and find_obstacle(proof.original) else EXPLANATIONS
+    failure = run_strategies(LEASE_EXPLANATIONS if has_templates else explanations, FailedProof(proof, options), run)
     return None if isinstance(failure, Reason) else failure

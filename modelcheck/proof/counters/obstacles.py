@@ -67,7 +67,12 @@ def _is_compared_undoubled(protocol: Protocol, counter: VoteCounter) -> bool:
 
 
 def find_obstacle(protocol: Protocol) -> str | None:
-    """Return why the count that decides an election cannot become a set, and how to rewrite it."""
+    """Return why the count that decides an election cannot become a set, and how to rewrite it.
+
+    A spec with invariants is exempt, because they may prove it for fixed sizes as it is written.
+    """
+    if any(claim.kind is ir.PropertyKind.INVARIANT for claim in protocol.properties):
+        return None
     obstacles = (text for counter, text in _iter_obstacles(protocol) if decides_leadership(protocol, counter))
     return next(obstacles, None)
 

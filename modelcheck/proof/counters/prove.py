@@ -31,7 +31,7 @@ from oneleader.modelcheck.proof.networks import with_reordering
 from oneleader.modelcheck.proof.result import CounterProof, Proof
 from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assumptions
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import Property, PropertyKind, Protocol
+from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
 
 MAX_COUNTERS = 4
@@ -52,7 +52,7 @@ def prove_with_counters(
     `prove` proves a rewritten spec, and `report_limit` receives the reason why the counter that decides the election
     cannot become a set.
     """
-    if not _list_invariants(protocol) and (obstacle := find_obstacle(protocol)):
+    if obstacle := find_obstacle(protocol):
         run.report(obstacle)
         report_limit(obstacle)
     now = time.monotonic()
@@ -90,10 +90,6 @@ def shorten_search(options: ProofOptions) -> ProofOptions:
     return replace(options, search_seconds=UNPROMISING_SHARE * options.search_seconds).start_clock()
 
 
-def _list_invariants(protocol: Protocol) -> tuple[Property, ...]:
-    return tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
-
-
 def _omit_line_numbers(proof: Proof) -> Proof:
     """Remove the locations of unsupported constructs, which are those of a text that the user does not have."""
     sizes = (replace(size, refused=re.sub(r" \(line \d+\)$", "", size.refused)) for size in proof.sizes)
@@ -103,7 +99,8 @@ def _omit_line_numbers(proof: Proof) -> Proof:
 def _list_rewritings(protocol: Protocol) -> list[Rewriting]:
     """Return the ways to rewrite the counters, most exact first. A spec whose invariants mention them keeps them."""
     counters = [counter for counter in find_counters(protocol) if needs_rewriting(protocol, counter)]
-    explained = walk_with_callees(protocol, _list_invariants(protocol))
+    invariants = tuple(claim for claim in protocol.properties if claim.kind is PropertyKind.INVARIANT)
+    explained = walk_with_callees(protocol, invariants)
     if not 0 < len(counters) <= MAX_COUNTERS or any(item.is_read_by(node) for node in explained for item in counters):
         return []
     rewritings = [
