@@ -37,7 +37,6 @@ NOT_THERE: dict[tuple[str, int], str] = {
 }
 """The cases in which a broken spec is as safe as the corrected one."""
 REFUSED: dict[tuple[str, int | None], str] = {
-    ("auto_down", None): "`size` of a set outside the definition of `quorum`",
     ("votes_as_a_number", None): "`*` on numbers",
 }
 """What proofs do not cover."""

@@ -127,7 +127,7 @@ safety s: x >= 3
 def test_counting_down_is_not_proved_for_any_number(expression: str) -> None:
     for size in proof_of(COUNTDOWN.format(expression), 2, None).sizes:
         assert not size.proved
-        assert size.size is not None or "not covered" in size.refused
+        assert ("not covered" in size.refused) == (size.size is None and expression != "x - 1")
 
 
 @pytest.mark.parametrize("claim", ["x >= -1", "x + 1 > -3"])

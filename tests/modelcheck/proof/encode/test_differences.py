@@ -45,5 +45,16 @@ def test_negative_message_field_is_a_runtime_error(guard, is_safe):
     assert (size.proved, size.refused) == (is_safe, "")
 
 
-def test_assigned_difference_is_refused_with_its_line():
-    assert "(line 10)" in prove_any_size("action shrink if x > 0: x := x - 1\nsafety claim: x >= 0\n").refused
+@pytest.mark.slow_beyond(2)
+@pytest.mark.parametrize(
+    ("action", "claim", "is_safe"),
+    [
+        ("if x > 1: x := x - 2", "next(x) >= x or next(x) + 2 == x", True),
+        (": x := max(x - 2, 0) + 1", "next(x) + 1 >= x", True),
+        ("if x > 1: x := x - 2", "next(x) + 1 >= x", False),
+        ("if x > 0: x := x - 2", "next(x) + 2 >= x", False),
+    ],
+)
+def test_assigned_difference_has_its_value_or_is_a_runtime_error(action, claim, is_safe):
+    size = prove_any_size(f"action shrink {action}\nstep claim: {claim}\n")
+    assert (size.proved, size.refused) == (is_safe, "")

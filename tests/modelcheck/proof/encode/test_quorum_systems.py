@@ -59,11 +59,12 @@ def test_intersection_is_checked_for_all_sizes() -> None:
     assert answers["enough_to_seal-meets-enough_to_store-of-node"] == "sat"
 
 
-@pytest.mark.parametrize("members", ["{n in node if n.stored}", "{n in node if up(n)}"])
-def test_state_dependent_definition_is_not_a_quorum_system(members: str) -> None:
+@pytest.mark.parametrize(("condition", "is_safe"), [("n.stored", True), ("n.sealed", False), ("up(n)", False)])
+def test_state_dependent_definition_is_not_a_quorum_system(condition: str, is_safe: bool) -> None:
+    members = f"{{n in node if {condition}}}"
     protocol = flexible(f"2 * size(s & {members}) > size({members})", "size(s) >= 1")
     assert list(make_untimed_setting(protocol, None).quorum_systems) == ["enough_to_store"]
-    assert not prove(protocol, ProofOptions((None,), search=False, seconds=0.5)).proved
+    assert prove(protocol, ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.5)).proved is is_safe
 
 
 def test_non_monotonic_definition_is_not_a_quorum_system() -> None:
