@@ -4,16 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from itertools import product
+from math import prod
 
 from oneleader.modelcheck.proof.encode.expressions import expand_finite_quantifiers
 from oneleader.modelcheck.proof.encode.instantiation import Numbers, collect_ground_numbers, instantiate_numbers
-from oneleader.modelcheck.proof.encode.logic import NUMERIC, Term, apply, conjunction, subterms, unfold_definitions
+from oneleader.modelcheck.proof.encode.logic import (
+    NUMERIC,
+    QUANTIFIERS,
+    Term,
+    apply,
+    conjunction,
+    subterms,
+    unfold_definitions,
+)
 from oneleader.modelcheck.proof.encode.matching import instantiate_quantifiers
 from oneleader.modelcheck.proof.encode.numbers import is_product
 from oneleader.modelcheck.proof.encode.obligations import Obligation, negate_goals
 from oneleader.modelcheck.proof.encode.propositional import Clause, CnfBuilder, define_exact_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 
 
@@ -63,6 +73,22 @@ def obligation_to_cnf(setting: Setting, obligation: Obligation) -> tuple[tuple[C
             instantiate_numbers(expand(hypothesis.formula), numbers, _make_skolem_factory(f"other.{index}"), True)
         )
     return _finish_cnf(clauses)
+
+
+def estimate_size(setting: Setting, obligation: Obligation) -> int:
+    """Estimate the number of terms that `obligation_to_cnf` has to instantiate, without doing so."""
+    # A step and a goal add about three numbers to those of the state.
+    numbers = sum(map(len, _collect_state_numbers(setting).values())) + 3
+
+    @cache
+    def count(term: Term) -> int:
+        if term.operator not in QUANTIFIERS or setting.carries_sets:  # Only matching messages are then instantiated.
+            return 1 + sum(map(count, term.arguments))
+        *bound, body = term.arguments
+        ranges = (numbers if item.sort in NUMERIC else len(finite_values(setting, item.sort) or ()) for item in bound)
+        return prod(ranges) * count(body)
+
+    return sum(count(hypothesis.formula) for hypothesis in obligation.hypotheses)
 
 
 def _finish_cnf(clauses: CnfBuilder) -> tuple[tuple[Clause, ...], tuple[str, ...]]:

@@ -29,7 +29,7 @@ from typing import Any, NamedTuple
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.system_files import has_user_files
-from oneleader.modelcheck.proof.certificate.cnf import obligation_to_cnf
+from oneleader.modelcheck.proof.certificate.cnf import estimate_size, obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
@@ -57,6 +57,10 @@ MANIFEST = "manifest.json"
 RECOVERY = "recovery/"
 GUARANTEES = "guarantees/"
 COUNTERS = "counters/"
+MAX_REFUTED_TERMS = 30_000
+"""The estimated size above which a goal gets no DRUP refutation, which would take many seconds. The largest goal of
+`production` with five nodes has about half that size.
+"""
 
 
 @immutable
@@ -333,6 +337,8 @@ def _refute_goal(
     setting: Setting, title: str, obligation: Obligation, contents: CertificateOptions
 ) -> tuple[str, bytes, bytes] | str:
     """Return a goal's CNF hash, its CNF (if requested) and its refutation, or the reason why it has none."""
+    if estimate_size(setting, obligation) > MAX_REFUTED_TERMS:
+        return "the propositional encoding would be too large"
     try:
         clauses, meaning = obligation_to_cnf(setting, obligation)
     except UnprovableError as problem:

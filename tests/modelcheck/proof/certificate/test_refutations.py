@@ -7,6 +7,9 @@ import sys
 
 import pytest
 
+from oneleader import api
+from oneleader.modelcheck.base.run import DEFAULT_RUN
+from oneleader.modelcheck.proof.certificate import write
 from oneleader.modelcheck.proof.certificate.drup import (
     Clause,
     ProofError,
@@ -15,9 +18,11 @@ from oneleader.modelcheck.proof.certificate.drup import (
     read_drup,
     write_drup,
 )
+from oneleader.modelcheck.proof.certificate.manifest import read_manifest
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from tests.modelcheck.proof.certificate.formulas import accepts, has_model, pigeons, random_formula
+from tests.modelcheck.proof.certificate.write_support import SPEC, rechecked
 
 
 @pytest.mark.parametrize(
@@ -113,3 +118,13 @@ def test_refute_needs_pysat_but_checking_does_not(monkeypatch: pytest.MonkeyPatc
     with pytest.raises(MissingSolverError, match="python-sat is not installed"):
         refute([(1,)])
     check_refutation([(1,), (-1,)], [ProofStep(())])
+
+
+def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch):
+    monkeypatch.setattr(write, "MAX_REFUTED_TERMS", 0)
+    proof = api.prove(api.parse(SPEC), sizes=[2], recovery_seconds=0.001).proof
+    write.save_certificate(proof, tmp_path / "proof", "0.0", DEFAULT_RUN)
+    (size,) = read_manifest(tmp_path / "proof").manifest.sizes
+    assert "the propositional encoding would be too large" in size.not_propositional.values()
+    assert size.refuted_propositionally  # The goals of the initial state have no hypotheses.
+    assert rechecked(tmp_path / "proof").holds
