@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from itertools import combinations
+from pathlib import Path
 
 import pytest
 from hypothesis import given, settings
@@ -269,3 +270,9 @@ def test_rewrites_that_preserve_the_meaning_preserve_the_verdict(names, forgets_
         text = text.replace(old, new)
     result = api.prove(api.parse(text), sizes=["any"], use_stored=False, recovery_seconds=0.01)
     assert result.answer == ("violated" if forgets_term else "proved"), result.to_text()
+
+
+@pytest.mark.slow
+def test_invariant_is_repaired_if_its_counterexample_needs_four_replies():
+    protocol = api.load(Path(__file__).parents[3] / "bench" / "elections" / "ratis.elect")
+    assert prove(protocol, ProofOptions((3, 4), seconds=120.0, search_seconds=3600.0)).proved
