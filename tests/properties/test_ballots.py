@@ -93,7 +93,7 @@ WRONG = [
 
 @pytest.mark.parametrize("computed", WRONG)
 def test_unsupported_ballot_arithmetic_is_rejected(computed: str) -> None:
-    protocol, _ = check(Source("ranked.elect", RANKED.format(said=f"a.round == b.round or {computed} == 0")))
+    protocol, _ = check(Source("ranked.elect", RANKED.format(said=f"a.round == b.round or {computed} == 7")))
     (said,) = protocol.properties
     anyone = make_untimed_setting(protocol, None)
     with pytest.raises(UnprovableError):

@@ -25,7 +25,9 @@ from oneleader.modelcheck.proof.encode.logic import (
     truth,
     variable,
 )
+from oneleader.modelcheck.proof.encode.member_majorities import IN_ELECTORATE, IN_MAJORITY, majority_sort
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
+from oneleader.modelcheck.proof.encode.numbers import OTHERS, PREDECESSOR
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     View,
@@ -491,6 +493,13 @@ class Ballots(dict[Place, Term]):
         return number(times.value * len(self.everyone) + self.everyone.index(process))
 
 
+class Predecessors(dict[Place, Term]):
+    """The number before each number."""
+
+    def get(self, place: Place, _: object = None) -> Term:
+        return number(max(place[0].value - 1, 0))
+
+
 def structure(setting: Setting) -> tuple[Mapping[str, tuple[Term, ...]], Tables]:
     """Return the sorts and tables that formulas for any number of processes use besides the state.
 
@@ -498,7 +507,7 @@ def structure(setting: Setting) -> tuple[Mapping[str, tuple[Term, ...]], Tables]
     the successors.
     """
     sorts: dict[str, tuple[Term, ...]] = {}
-    tables: dict[str, dict[Place, Term]] = {}
+    tables: dict[str, dict[Place, Term]] = {PREDECESSOR: Predecessors()}
     for kind in quorum_kinds(setting):
         everyone = setting.processes[kind]
         quorums = minimal_quorums(setting, kind)
@@ -516,6 +525,12 @@ def structure(setting: Setting) -> tuple[Mapping[str, tuple[Term, ...]], Tables]
         sorts[set_sort(kind)] = tuple(sets)
         tables[f"in/{kind}"] = {(p, one): truth(p in some) for one, some in sets.items() for p in everyone}
         tables[f"none/{kind}"] = {(): everyone[0]}
+        tables[OTHERS + kind] = {(): number(len(everyone) - 1)}
+        pairs = [pair for pair in product(sets.values(), repeat=2) if 2 * len(pair[1]) > len(pair[0])]
+        majorities = {constant(f"majority.{at}", majority_sort(kind)): pair for at, pair in enumerate(pairs)}
+        sorts[majority_sort(kind)] = tuple(majorities)
+        for side, relation in enumerate((IN_ELECTORATE, IN_MAJORITY)):
+            tables[relation + kind] = {(p, name): TRUE for name, pair in majorities.items() for p in pair[side]}
         if declared.ordered:
             tables[f"first/{kind}"] = {(): everyone[0]}
             tables[f"{BALLOT}{kind}"] = Ballots(everyone)
