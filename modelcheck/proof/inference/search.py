@@ -12,7 +12,13 @@ from oneleader.modelcheck.proof.encode.obligations import list_state_goals, list
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
 from oneleader.modelcheck.proof.inference.backward_search import BackwardSearch, Checkpoint
-from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE, SINGLE_PROCESS, ClauseSource, InvariantPart
+from oneleader.modelcheck.proof.inference.clause_source import (
+    FIRST_SIZE,
+    LARGER_SIZE,
+    SINGLE_PROCESS,
+    ClauseSource,
+    InvariantPart,
+)
 from oneleader.modelcheck.proof.inference.pair_tokens import make_token_bound, reduce_pair_token
 from oneleader.modelcheck.proof.inference.queries import Goal, ProofGoal, WorldQueries
 from oneleader.modelcheck.proof.inference.relational.frames import Clause
@@ -109,7 +115,8 @@ class InvariantSearch:
         """Continue the search until the `failed` parts, or those that replace them, are also inductive at `size`."""
         exempt = frozenset((*invariant.parts, *self._backward.goals)) - frozenset(failed)
         # The counterexample may have been missed for its number of messages, and not that of processes.
-        return self._search([_Stage(size, exempt, PAYLOAD_SLOTS + 1)], drops_redundant=False)
+        # A world with five processes is too slow to hold one more.
+        return self._search([_Stage(size, exempt, PAYLOAD_SLOTS + (size <= LARGER_SIZE))], drops_redundant=False)
 
     def find_partial_invariant(self) -> Invariant:
         """After `find_invariant` has failed, return the inductive clauses and the properties that they do not imply."""
