@@ -24,7 +24,7 @@ DEFAULTS = {
     "spec.lint_confirmation": "a warning is for what is plain: of all else it says nothing",
     "spec.narrowing.find_narrowed_options": "other conditions say of no option that it holds something",
     "spec.process_inference": "walks a tree, and looks for the nodes that bind or use a name",
-    "modelcheck.proof.layers.roles._match_role_test": "recognizes a few shapes of comparison",
+    "modelcheck.proof.layers.roles.match_role_test": "recognizes a few shapes of comparison",
     "modelcheck.proof.inference.relational.lease_backers.merge_backer_clauses": "rewrites one shape of clause",
     "spec.flatten": "whatever else is written has one value, and stays as it is",
     "spec.declarations.resolve_shape": "all others are types of one value, and `type_of` is complete",

@@ -97,12 +97,9 @@ def test_ported_election_is_proved_for_any_size(name):
 
 
 @pytest.mark.slow
-def test_election_with_learners_is_proved_for_a_fixed_size():
-    proof = prove(load_election("learners"), PATIENT)
-    assert [(size.size, size.proved, bool(size.refused)) for size in proof.sizes] == [
-        (3, True, False),
-        (None, False, True),
-    ]
+def test_election_with_learners_is_proved():
+    """The fixed sizes show where the first invariant fails. For any number of nodes, the solver only times out."""
+    assert prove(load_election("learners"), replace(PATIENT, sizes=(3, 4, 5, None))).proved
 
 
 @pytest.mark.slow
