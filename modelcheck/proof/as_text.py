@@ -353,9 +353,8 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
     partly = f" for {unknown} (proved for {proved})" if proved else ""
     only = f"; the safety properties are not proved, but the lease layer ensures {exclusive}" if exclusive else ""
     if proof.reduced is not None:
-        only = (
-            f"; only some safety properties are proved{f', and the lease layer ensures {exclusive}' * bool(exclusive)}"
-        )
+        only = "; only some safety properties are proved"
+        only += f", and the lease layer ensures {exclusive}" if exclusive else ""
     return f"{name}: unknown{partly}{only}"
 
 

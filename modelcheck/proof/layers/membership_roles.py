@@ -6,6 +6,7 @@ A role is only a guess from the spec's data flow. The obligations decide whether
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import TypeVar
 
 from oneleader.modelcheck.proof.inference.relational.data_flow import Effect, list_effects
@@ -157,14 +158,10 @@ def _find_configuration_roles(
         request,
         StampedMessage(heartbeat.message, token, adopted[config_term], adopted[version]),
         heartbeat.parameters.index(_get_value(adoption)),
-        StampedMessage(*_list_fields(acknowledgement), _list_flags(collection)),
+        replace(acknowledgement, flags=_list_flags(collection)),
         _get_variable(collection),
         _find_commit_test(protocol, election, changes),
     )
-
-
-def _list_fields(message: StampedMessage) -> tuple[str, int, int, int]:
-    return message.name, message.token, message.config_term, message.version
 
 
 def _list_stamped(

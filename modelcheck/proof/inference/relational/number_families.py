@@ -36,7 +36,10 @@ def find_family(protocol: Protocol, place: Place) -> frozenset[Place]:
 
 
 def may_equal(protocol: Protocol, first: tuple[Fact, ir.Expression], second: tuple[Fact, ir.Expression]) -> bool:
-    """Return whether a lemma may equate two numbers. In samples, a request identifier often equals a term by chance."""
+    """Return whether a lemma may equate two numbers.
+
+    The sampled states cannot decide this, because a request identifier and a term often have the same value in them.
+    """
     return not list_request_joins(protocol) or are_related(protocol, first, second)
 
 
