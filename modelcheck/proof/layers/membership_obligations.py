@@ -9,7 +9,15 @@ from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.values import as_members, as_term
 from oneleader.modelcheck.proof.layers.membership_roles import MembershipRoles, StampedMessage
 from oneleader.modelcheck.proof.layers.spec_obligations import Obligations, has_flags, require_election
-from oneleader.modelcheck.proof.layers.spec_step import Arguments, Contains, NodeState, SpecStep, unite
+from oneleader.modelcheck.proof.layers.spec_step import (
+    Arguments,
+    Contains,
+    NodeState,
+    SpecStep,
+    conjoin,
+    disjoin,
+    unite,
+)
 from oneleader.modelcheck.semantics.model import StepKind
 
 Stamp = tuple[logic.Term, logic.Term]
@@ -24,8 +32,8 @@ class MembershipStep:
         self._old, self._new = read_stamp(before, roles), read_stamp(after, roles)
         self._keeps_term = logic.equal(before.token, after.token)
         self._keeps_members = step.is_same_set(before.evaluate(roles.members), after.evaluate(roles.members))
-        self._is_unchanged = _all(_is_same(self._old, self._new), self._keeps_members)
-        self._stays_leader = _all(before.is_leader, after.is_leader, self._keeps_term)
+        self._is_unchanged = conjoin(_is_same(self._old, self._new), self._keeps_members)
+        self._stays_leader = conjoin(before.is_leader, after.is_leader, self._keeps_term)
         self._is_candidate = after.has_role(roles.election.is_candidate)
 
     def require_change(self) -> Obligations:
@@ -36,7 +44,7 @@ class MembershipStep:
         yield "no configuration has a later term than its node", logic.at_most(self._new[0], step.after.token)
         yield (
             "members come from a heartbeat, or from a leader that changes one node after a quorum replied",
-            _any(self._is_unchanged, _all(logic.negation(self._is_candidate), self._has_cause())),
+            disjoin(self._is_unchanged, conjoin(logic.negation(self._is_candidate), self._has_cause())),
         )
         yield (
             f"`{roles.heartbeat.name}` carries its sender's configuration",
@@ -49,24 +57,26 @@ class MembershipStep:
         """Require what the model `reconfiguration.Reconfiguration` assumes in addition."""
         step, roles, old, new = self._step, self._roles, self._old, self._new
         is_input = logic.truth(step.unit.step is StepKind.INPUT)
-        changes = _all(is_input, self._stays_leader, logic.negation(self._keeps_members))
-        wins = _all(step.after.is_leader, logic.negation(self._stays_leader), logic.equal(old[1], new[1]))
+        changes = conjoin(is_input, self._stays_leader, logic.negation(self._keeps_members))
+        wins = conjoin(step.after.is_leader, logic.negation(self._stays_leader), logic.equal(old[1], new[1]))
 
         def is_own_stamp(message: StampedMessage) -> logic.Term:
             def carries(_: logic.Term, arguments: Arguments) -> logic.Term:
                 token, stamp = _read_carried(message, arguments)
-                return _all(logic.equal(token, step.after.token), logic.equal(token, new[0]), _is_same(stamp, new))
+                return conjoin(logic.equal(token, step.after.token), logic.equal(token, new[0]), _is_same(stamp, new))
 
             return step.sends_only(message.name, carries)
 
         yield "a leader's configuration has its term", is_stamped_consistently(step.after, roles)
         yield (
             "a configuration comes from the current term's leader, or from an input that changes the members",
-            _any(self._is_unchanged, wins, changes, _all(self._adopts(), logic.equal(new[0], step.after.token))),
+            disjoin(self._is_unchanged, wins, changes, conjoin(self._adopts(), logic.equal(new[0], step.after.token))),
         )
         yield (
             f"only a leader sends `{roles.heartbeat.name}`",
-            _all(step.sends_only(roles.heartbeat.name, lambda *_: step.after.is_leader), is_own_stamp(roles.heartbeat)),
+            conjoin(
+                step.sends_only(roles.heartbeat.name, lambda *_: step.after.is_leader), is_own_stamp(roles.heartbeat)
+            ),
         )
         yield f"`{roles.acknowledgement.name}` names its sender's latest version", is_own_stamp(roles.acknowledgement)
 
@@ -75,22 +85,22 @@ class MembershipStep:
         step, roles, old, new = self._step, self._roles, self._old, self._new
         before, after = step.before, step.after
         has_own_term = logic.equal(new[0], after.token)
-        restamps = _all(after.is_leader, logic.less(old[0], after.token), has_own_term, self._keeps_members)
+        restamps = conjoin(after.is_leader, logic.less(old[0], after.token), has_own_term, self._keeps_members)
         holders = unite(before.nodes(roles.holders), step.is_me)
         is_committed = logic.FALSE if roles.is_committed is None else before.has_role(roles.is_committed)
-        changes = _all(
+        changes = conjoin(
             before.is_leader,
             self._keeps_term,
             logic.equal(old[0], before.token),
             has_own_term,
             logic.less(old[1], new[1]),
             _differ_by_at_most_one(step, before.evaluate(roles.members), after.evaluate(roles.members)),
-            _any(is_committed, before.is_quorum(holders)),
+            disjoin(is_committed, before.is_quorum(holders)),
         )
-        return _any(self._adopts(), restamps, changes)
+        return disjoin(self._adopts(), restamps, changes)
 
     def _adopts(self) -> logic.Term:
-        return _all(
+        return conjoin(
             self._step.receives(self._roles.heartbeat.name, lambda _, carried: self._carries_configuration(carried)),
             _is_at_most(self._old, self._new),
             logic.negation(self._step.after.is_leader),
@@ -101,7 +111,7 @@ class MembershipStep:
         step, roles = self._step, self._roles
         members = as_members(arguments(roles.carried_members)).has
         _, stamp = _read_carried(roles.heartbeat, arguments)
-        return _all(_is_same(stamp, self._new), step.is_same_set(members, step.after.evaluate(roles.members)))
+        return conjoin(_is_same(stamp, self._new), step.is_same_set(members, step.after.evaluate(roles.members)))
 
     def _require_acknowledgements(self) -> Obligations:
         step, roles, message = self._step, self._roles, self._roles.acknowledgement
@@ -109,21 +119,23 @@ class MembershipStep:
 
         def is_positive(arguments: Arguments) -> logic.Term:
             token, stamp = _read_carried(message, arguments)
-            return _all(has_flags(message.flags, arguments), logic.equal(token, stamp[0]))
+            return conjoin(has_flags(message.flags, arguments), logic.equal(token, stamp[0]))
 
         def is_true(_: logic.Term, arguments: Arguments) -> logic.Term:
             token, stamp = _read_carried(message, arguments)
-            is_held = _all(logic.equal(token, after.token), _is_at_most(stamp, self._new))
+            is_held = conjoin(logic.equal(token, after.token), _is_at_most(stamp, self._new))
             return logic.implication(is_positive(arguments), is_held)
 
         def has_acknowledged(node: logic.Term) -> logic.Term:
             def is_current(sender: logic.Term, arguments: Arguments) -> logic.Term:
                 _, stamp = _read_carried(message, arguments)
-                return _all(logic.equal(sender, node), is_positive(arguments), _is_same(stamp, self._old))
+                return conjoin(logic.equal(sender, node), is_positive(arguments), _is_same(stamp, self._old))
 
-            return _all(continues, _any(before.nodes(roles.holders)(node), step.receives(message.name, is_current)))
+            return conjoin(
+                continues, disjoin(before.nodes(roles.holders)(node), step.receives(message.name, is_current))
+            )
 
-        continues = _all(self._stays_leader, self._is_unchanged)
+        continues = conjoin(self._stays_leader, self._is_unchanged)
         holders = unite(step.is_me, has_acknowledged)
         yield f"`{message.name}` names its sender's configuration", step.sends_only(message.name, is_true)
         yield (
@@ -131,10 +143,10 @@ class MembershipStep:
             logic.implication(after.is_leader, step.is_subset(after.nodes(roles.holders), holders)),
         )
         if roles.is_committed is not None:
-            is_justified = _any(_all(continues, before.has_role(roles.is_committed)), after.is_quorum(holders))
+            is_justified = disjoin(conjoin(continues, before.has_role(roles.is_committed)), after.is_quorum(holders))
             yield (
                 "a leader allows the next change only after a quorum has acknowledged its configuration",
-                logic.implication(_all(after.is_leader, after.has_role(roles.is_committed)), is_justified),
+                logic.implication(conjoin(after.is_leader, after.has_role(roles.is_committed)), is_justified),
             )
 
     def _list_votes(self) -> tuple[Contains, Contains]:
@@ -142,11 +154,11 @@ class MembershipStep:
         step, vote = self._step, self._roles.election.vote
         if vote is not None:
             return step.before.nodes(vote), step.after.nodes(vote)
-        stands = _any(self._is_candidate, step.after.is_leader)
+        stands = disjoin(self._is_candidate, step.after.is_leader)
 
         def is_chosen(node: logic.Term) -> logic.Term:
             chosen = logic.choice(stands, step.is_me(node), self._grants_request(node))
-            return _all(logic.negation(self._keeps_term), chosen)
+            return conjoin(logic.negation(self._keeps_term), chosen)
 
         return lambda _: logic.FALSE, is_chosen
 
@@ -157,21 +169,23 @@ class MembershipStep:
         def is_good(sender: logic.Term, arguments: Arguments) -> logic.Term:
             token, stamp = _read_carried(request, arguments)
             is_current = logic.equal(token, step.after.token)
-            return _all(logic.equal(sender, node), is_current, self._is_unchanged, _is_at_most(self._old, stamp))
+            return conjoin(logic.equal(sender, node), is_current, self._is_unchanged, _is_at_most(self._old, stamp))
 
         return step.receives(request.name, is_good)
 
     def _require_requests(self, old_vote: Contains, new_vote: Contains) -> Obligations:
         step, request = self._step, self._roles.request
-        continues = _all(step.before.has_role(self._roles.election.is_candidate), self._keeps_term)
-        campaigns = _all(logic.negation(self._keeps_term), step.is_same_set(new_vote, step.is_me))
+        continues = conjoin(step.before.has_role(self._roles.election.is_candidate), self._keeps_term)
+        campaigns = conjoin(logic.negation(self._keeps_term), step.is_same_set(new_vote, step.is_me))
 
         def is_own_request(_: logic.Term, arguments: Arguments) -> logic.Term:
             token, stamp = _read_carried(request, arguments)
-            return _all(_any(continues, campaigns), logic.equal(token, step.after.token), _is_same(stamp, self._old))
+            return conjoin(
+                disjoin(continues, campaigns), logic.equal(token, step.after.token), _is_same(stamp, self._old)
+            )
 
         def may_vote_for(node: logic.Term) -> logic.Term:
-            return _any(step.is_me(node), _all(self._keeps_term, old_vote(node)), self._grants_request(node))
+            return disjoin(step.is_me(node), conjoin(self._keeps_term, old_vote(node)), self._grants_request(node))
 
         yield f"`{request.name}` names a candidate's configuration", step.sends_only(request.name, is_own_request)
         yield "no node votes for an older configuration than its own", step.is_subset(new_vote, may_vote_for)
@@ -184,7 +198,7 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     stamp = read_stamp(first, roles)
     yield (
         "all nodes start with the same configuration",
-        _all(
+        conjoin(
             _is_same(stamp, read_stamp(second, roles)),
             logic.at_most(stamp[0], first.token),
             setting.every(first.kind, lambda node: logic.equal(members(node), others(node))),
@@ -192,7 +206,7 @@ def require_founding(first: NodeState, second: NodeState, roles: MembershipRoles
     )
     has_vote = logic.FALSE if election.vote is None else first.nodes(election.vote)(second.me)
     names = election.ballot, roles.request.name, roles.heartbeat.name, roles.acknowledgement.name
-    is_active = _any(first.is_leader, first.has_role(election.is_candidate), has_vote, *map(first.has_sent, names))
+    is_active = disjoin(first.is_leader, first.has_role(election.is_candidate), has_vote, *map(first.has_sent, names))
     yield "every node starts as a follower that has neither voted nor sent a message", logic.negation(is_active)
 
 
@@ -203,7 +217,7 @@ def read_stamp(state: NodeState, roles: MembershipRoles) -> Stamp:
 def is_stamped_consistently(state: NodeState, roles: MembershipRoles) -> logic.Term:
     """Return the one fact about a node that the obligations of a lease assume. They also preserve it."""
     config_term = state.number(roles.config_term)
-    return _all(
+    return conjoin(
         logic.at_most(config_term, state.token),
         logic.implication(state.is_leader, logic.equal(config_term, state.token)),
     )
@@ -217,24 +231,20 @@ def _read_carried(message: StampedMessage, arguments: Arguments) -> tuple[logic.
     return token, (config_term, version)
 
 
-def _all(*parts: logic.Term) -> logic.Term:
-    return logic.conjunction(parts)
-
-
-def _any(*parts: logic.Term) -> logic.Term:
-    return logic.disjunction(parts)
-
-
 def _is_same(left: Stamp, right: Stamp) -> logic.Term:
-    return _all(*map(logic.equal, left, right))
+    return conjoin(*map(logic.equal, left, right))
 
 
 def _is_at_most(left: Stamp, right: Stamp) -> logic.Term:
-    return _any(logic.less(left[0], right[0]), _all(logic.equal(left[0], right[0]), logic.at_most(left[1], right[1])))
+    return disjoin(
+        logic.less(left[0], right[0]), conjoin(logic.equal(left[0], right[0]), logic.at_most(left[1], right[1]))
+    )
 
 
 def _differ_by_at_most_one(step: SpecStep, nodes: Contains, others: Contains) -> logic.Term:
     def agrees(node: logic.Term) -> logic.Term:
         return logic.equal(nodes(node), others(node))
 
-    return step.every(lambda one: step.every(lambda other: _any(agrees(one), agrees(other), logic.equal(one, other))))
+    return step.every(
+        lambda one: step.every(lambda other: disjoin(agrees(one), agrees(other), logic.equal(one, other)))
+    )

@@ -11,17 +11,9 @@ from collections.abc import Iterator
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.values import as_term
 from oneleader.modelcheck.proof.layers.roles import ElectionRoles, Flags, find_token_parameter, list_answered
-from oneleader.modelcheck.proof.layers.spec_step import Arguments, Contains, SpecStep, unite
+from oneleader.modelcheck.proof.layers.spec_step import Arguments, Contains, SpecStep, conjoin, disjoin, unite
 
 Obligations = Iterator[tuple[str, logic.Term]]
-
-
-def _all(*parts: logic.Term) -> logic.Term:
-    return logic.conjunction(parts)
-
-
-def _any(*parts: logic.Term) -> logic.Term:
-    return logic.disjunction(parts)
 
 
 def _read_token(step: SpecStep, message: str, arguments: Arguments) -> logic.Term:
@@ -29,7 +21,7 @@ def _read_token(step: SpecStep, message: str, arguments: Arguments) -> logic.Ter
 
 
 def has_flags(flags: Flags, arguments: Arguments) -> logic.Term:
-    return _all(*(logic.equal(as_term(arguments(position)), logic.truth(value)) for position, value in flags))
+    return conjoin(*(logic.equal(as_term(arguments(position)), logic.truth(value)) for position, value in flags))
 
 
 def _name_acknowledgement(step: SpecStep) -> str:
@@ -56,7 +48,7 @@ def require_token_order(step: SpecStep) -> Obligations:
         keeps_token = logic.implication(before.is_leader, logic.equal(before.token, after.token))
         yield (
             f"`{message}` carries its sender's token",
-            step.sends_only(message, lambda to, arguments: _all(carries_token(to, arguments), keeps_token)),  # noqa: B023
+            step.sends_only(message, lambda to, arguments: conjoin(carries_token(to, arguments), keeps_token)),  # noqa: B023
         )
         if step.received == message:
             has_token = step.receives(message, carries_token)
@@ -78,13 +70,13 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
 
     def is_recorded(to: logic.Term, arguments: Arguments) -> logic.Term:
         is_current = logic.equal(_read_token(step, roles.ballot, arguments), after.token)
-        is_stored = _all(is_current, step.is_same_set(new_vote, lambda node: logic.equal(node, to)))
+        is_stored = conjoin(is_current, step.is_same_set(new_vote, lambda node: logic.equal(node, to)))
         return logic.implication(has_flags(roles.flags, arguments), is_stored)
 
     def is_voting(node: logic.Term) -> logic.Term:
         return step.receives(
             roles.ballot,
-            lambda sender, arguments: _all(
+            lambda sender, arguments: conjoin(
                 logic.equal(sender, node),
                 logic.equal(_read_token(step, roles.ballot, arguments), before.token),
                 has_flags(roles.flags, arguments),
@@ -92,24 +84,27 @@ def require_election(step: SpecStep, roles: ElectionRoles, votes: tuple[Contains
         )
 
     counted = unite(before.nodes(roles.voters), is_voting, step.is_me)
-    continues = _all(before.has_role(roles.is_candidate), keeps_term)
-    campaigns = _all(logic.less(before.token, after.token), step.is_same_set(new_vote, step.is_me))
+    continues = conjoin(before.has_role(roles.is_candidate), keeps_term)
+    campaigns = conjoin(logic.less(before.token, after.token), step.is_same_set(new_vote, step.is_me))
     voters = after.nodes(roles.voters)
     yield "the term never decreases", logic.at_most(before.token, after.token)
     yield (
         "a node keeps its vote for the rest of the term",
-        logic.implication(_all(keeps_term, has_voted), step.is_same_set(old_vote, new_vote)),
+        logic.implication(conjoin(keeps_term, has_voted), step.is_same_set(old_vote, new_vote)),
     )
     yield f"`{roles.ballot}` is sent only for the stored term and vote", step.sends_only(roles.ballot, is_recorded)
     yield (
         "a candidate starts in a new term with its own vote, and counts only the votes for that term",
         logic.implication(
             after.has_role(roles.is_candidate),
-            _any(_all(continues, step.is_subset(voters, counted)), _all(campaigns, step.is_subset(voters, step.is_me))),
+            disjoin(
+                conjoin(continues, step.is_subset(voters, counted)),
+                conjoin(campaigns, step.is_subset(voters, step.is_me)),
+            ),
         ),
     )
-    wins = _any(_all(continues, before.is_quorum(counted)), _all(campaigns, before.is_quorum(step.is_me)))
+    wins = disjoin(conjoin(continues, before.is_quorum(counted)), conjoin(campaigns, before.is_quorum(step.is_me)))
     yield (
         "a node leads only in a term in which a quorum voted for it",
-        logic.implication(after.is_leader, _any(_all(before.is_leader, keeps_term), wins)),
+        logic.implication(after.is_leader, disjoin(conjoin(before.is_leader, keeps_term), wins)),
     )

@@ -152,5 +152,13 @@ class SpecStep:
         return read
 
 
+def conjoin(*parts: Term) -> Term:
+    return conjunction(parts)
+
+
+def disjoin(*parts: Term) -> Term:
+    return disjunction(parts)
+
+
 def unite(*sets: Contains) -> Contains:
     return lambda node: disjunction(contains(node) for contains in sets)
