@@ -28,14 +28,19 @@ class _Layer:
     gates: list[int] = field(default_factory=list)
     inputs: list[int] = field(default_factory=list)
     starts: list[int] = field(default_factory=list)
-    _arrays: tuple[NDArray[np.intp], ...] = ()
+    _arrays: tuple[NDArray[np.intp], ...] = (np.empty(0, dtype=np.intp),) * 3
 
     def evaluate(self, values: NDArray[np.bool_]) -> None:
         """Set the values of these gates from those of their inputs."""
-        if not self._arrays or len(self._arrays[0]) < len(self.gates):
-            self._arrays = tuple(np.array(items, dtype=np.intp) for items in (self.gates, self.inputs, self.starts))
+        if len(self._arrays[0]) < len(self.gates):
+            self._arrays = tuple(map(_extend_array, self._arrays, (self.gates, self.inputs, self.starts)))
         gates, inputs, starts = self._arrays
         values[gates] = np.logical_and.reduceat(values[np.abs(inputs)] == (inputs > 0), starts)
+
+
+def _extend_array(array: NDArray[np.intp], items: list[int]) -> NDArray[np.intp]:
+    """Return the array of a list that has grown since `array` was made from it."""
+    return np.concatenate((array, np.array(items[len(array) :], dtype=np.intp)))
 
 
 class CircuitSolver:
@@ -80,7 +85,7 @@ class CircuitSolver:
         """Return the model of the last satisfiable query, indexed by variable."""
         values = np.zeros(variable_count + 1, dtype=np.bool_)
         model = self._solver.get_model()
-        values[1 : len(model) + 1] = np.array(model, dtype=np.int32) > 0
+        values[1 : len(model) + 1] = np.fromiter(model, dtype=np.int32, count=len(model)) > 0
         for layer in self._layers:
             layer.evaluate(values)
         return values

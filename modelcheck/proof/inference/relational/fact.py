@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import assert_never
 
 import numpy as np
@@ -57,10 +57,12 @@ NONE = -1
 
 Table = NDArray[np.int32]
 """One row per fact: the index of its state, followed by its columns."""
-Tables = Mapping[str, Table]
-"""Tables by the name of their fact type."""
+Tables = dict[str, Table]
+"""Tables by the name of their fact type. `Fact.select_rows` adds the selections and joins that it computes."""
 Keys = NDArray[np.int64]
 HASH_MULTIPLIER = 1_000_003
+MAX_UNSORTED_PAIRS = 4096
+"""The number of pairs of keys up to which it is faster to compare them all than to sort them."""
 
 
 class Form(Enum):
@@ -94,7 +96,7 @@ class Fact:
     request: Fact | None = None
     ties: tuple[tuple[int, int], ...] = ()
 
-    @property
+    @cached_property
     def name(self) -> str:
         whose = f"{kind_of(self.bound[1].type)}." if self.form is Form.MEMBER else ""
         return f"{self.form.value}/{whose}{self.declared_name}"
@@ -107,8 +109,20 @@ class Fact:
     def is_current_grant(self) -> bool:
         return self.request is not None and self.request.form is Form.PROCESS
 
+    @cached_property
+    def _selection_name(self) -> str:
+        """A name that is the same for all fact types that have the same rows."""
+        flags = [(at, constant.value) for at, constant in self.flags]
+        request = self.request and self.request._selection_name
+        return str((self.name, len(self.columns), flags, self.ties, request))
+
     def select_rows(self, tables: Tables) -> Table:
         """Return the facts of this type, given the tables of the types that `list_fact_types` returns."""
+        if self._selection_name not in tables:
+            tables[self._selection_name] = self._compute_rows(tables)
+        return tables[self._selection_name]
+
+    def _compute_rows(self, tables: Tables) -> Table:
         rows = tables[self.name]
         if self.request is not None:
             requests = self.request.select_rows(tables)
@@ -190,14 +204,19 @@ def list_mode_values(column: ir.Expression) -> list[ir.Constant]:
 
 def hash_rows(rows: Table) -> Keys:
     """Return a key for each row. A collision could mislead the search, but never the proof."""
-    keys = np.zeros(len(rows), dtype=np.int64)
-    for column in rows.T:
-        keys = keys * HASH_MULTIPLIER + column
-    return keys
+    return rows @ _list_hash_factors(rows.shape[1])
+
+
+@lru_cache
+def _list_hash_factors(width: int) -> Keys:
+    return np.int64(HASH_MULTIPLIER) ** np.arange(width, dtype=np.int64)[::-1]
 
 
 def match_keys(first: Keys, second: Keys) -> tuple[Keys, Keys]:
     """Return the indices into `first` and into `second` of all pairs of equal keys."""
+    if len(first) * len(second) <= MAX_UNSORTED_PAIRS:
+        left, right = (first[:, None] == second).nonzero()
+        return left, right
     order = np.argsort(second)
     begins, ends = np.searchsorted(second[order], first), np.searchsorted(second[order], first, side="right")
     counts = ends - begins

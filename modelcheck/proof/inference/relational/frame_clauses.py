@@ -143,6 +143,8 @@ class FrameClauses(ClauseSource):
         self.lemmas = [item for item in generated if has_history or not mentions_past_leaders(item.expression)]
         self.lemmas = [item for item in self.lemmas if not (tolerates_loss and _needs_message(item))]
         self.sample_count = len(samples)
+        self._weights: dict[Clause, tuple[Rank, int, int, int]] = {}
+        self._lowest_ranks = {frame: self._weigh_clause(Clause(frame, (0,)))[0] for frame in frames}
         self._minimal = {frame: MinimalClauses(frame) for frame in frames}
         for tracker in self._minimal.values():
             run.check()
@@ -162,6 +164,11 @@ class FrameClauses(ClauseSource):
             return Rank.ORIGIN if part.has_origin else Rank.NEAR, 2, 3, 0
         if not isinstance(part, Clause):
             return Rank.PROPERTY, 0, 0, 0
+        if (weight := self._weights.get(part)) is None:
+            weight = self._weights[part] = self._weigh_clause(part)
+        return weight
+
+    def _weigh_clause(self, part: Clause) -> tuple[Rank, int, int, int]:
         length = len(part.literals)
         facts = part.frame.facts
         if part.is_generalized:
@@ -185,7 +192,7 @@ class FrameClauses(ClauseSource):
         clauses = [
             clause
             for frame, tracker in self._minimal.items()
-            if self.weigh(Clause(frame, (0,)))[0] <= rank
+            if self._lowest_ranks[frame] <= rank
             for clause in tracker.find_excluding_clauses(tables, MAX_CLAUSES_PER_FRAME)
             if self.weigh(clause)[0] <= rank
         ]

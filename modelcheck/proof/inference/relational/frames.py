@@ -119,6 +119,8 @@ class Frame:
         """Return which literals are false, with one row for each choice of facts from the same state."""
         constants, left, right, ways, offsets = self._arrays
         first, *others = (fact.select_rows(tables) for fact in self.facts)
+        if not all(map(len, (first, *others))):
+            return np.empty((0, len(self.literals)), dtype=np.bool_)
         rows = _join_tables(first, others[0], self.joined) if others else first[:, 1:]
         if len(rows) > DEDUPLICATION_MIN_ROWS:
             rows = rows[np.unique(hash_rows(rows), return_index=True)[1]]
@@ -152,8 +154,8 @@ class Frame:
 
 def _join_tables(first: Table, second: Table, joined: int | None) -> Table:
     """Join two tables on the state and, if `joined` is set, on that process."""
-    own, other = ([0], [0]) if joined is None else ([0, 1 + joined], [0, 1])
-    left, right = match_keys(hash_rows(first[:, own]), hash_rows(second[:, other]))
+    own, other = (first[:, :1], second[:, :1]) if joined is None else (first[:, (0, 1 + joined)], second[:, :2])
+    left, right = match_keys(hash_rows(own), hash_rows(other))
     return np.concatenate((first[left, 1:], second[right, 1:]), axis=1)
 
 
