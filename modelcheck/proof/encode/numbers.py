@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 
-from oneleader.modelcheck.proof.encode.logic import NUMBER, Term, apply, arithmetic, choice, number
+from oneleader.modelcheck.proof.encode.logic import NUMBER, TRUE, Term, apply, arithmetic, at_most, choice, number
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 
 PREDECESSOR = f"{NUMBER}/predecessor"
@@ -78,6 +78,29 @@ def _iter_cases(term: Term, seen: set[Term]) -> Iterator[Term]:
         yield term
         for part in {"ite": term.arguments[1:], "+": term.arguments}.get(term.operator, ()):
             yield from _iter_cases(part, seen)
+
+
+def encode_is_natural(term: Term) -> Term:
+    """Return the formula that a term of the total order is not negative.
+
+    The order has no negative element, but a term that is being computed can. Printing such a term is an error, which
+    does not replace this check, because a value that no property depends on is never printed.
+    """
+    if has_difference(term):
+        return at_most(number(0), term)
+    formulas: dict[Term, Term] = {}
+
+    def encode(part: Term) -> Term:
+        if part not in formulas:
+            if part.operator == "ite":
+                formulas[part] = choice(part.arguments[0], *map(encode, part.arguments[1:]))
+            else:
+                has_natural_operands = all(encode(item) is TRUE for item in part.arguments if item.sort == NUMBER)
+                is_natural = has_natural_operands and part.operator not in ("-", "number")
+                formulas[part] = TRUE if is_natural else at_most(number(0), part)
+        return formulas[part]
+
+    return encode(term)
 
 
 def compare_without_differences(

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import assert_never
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.numbers import has_difference
+from oneleader.modelcheck.proof.encode.numbers import encode_is_natural
 from oneleader.modelcheck.proof.encode.setting import (
     Setting,
     UnprovableError,
@@ -315,10 +315,8 @@ def encode_in_range(setting: Setting, value: Symbolic, type_: Type) -> logic.Ter
 
 
 def _encode_at_least(setting: Setting, low: int, value: logic.Term) -> logic.Term:
-    """Encode `low <= value`. This is trivial for 0 in the total order, except for literals and differences."""
-    may_be_negative = value.sort == logic.INTEGER or value.operator == "number" or has_difference(value)
-    if setting.any_number and low == 0 and not may_be_negative:
-        return logic.TRUE
+    if setting.any_number and low == 0 and value.sort == logic.NUMBER:
+        return encode_is_natural(value)
     return logic.at_most(logic.number(low, value.sort), value)
 
 

@@ -58,3 +58,30 @@ def test_negative_message_field_is_a_runtime_error(guard, is_safe):
 def test_assigned_difference_has_its_value_or_is_a_runtime_error(action, claim, is_safe):
     size = prove_any_size(f"action shrink {action}\nstep claim: {claim}\n")
     assert (size.proved, size.refused) == (is_safe, "")
+
+
+UNDERFLOWS = """protocol underflows
+process node ordered:
+    x: nat = 0
+    small: int 0..2 = 0
+    unused: nat = 0
+procedure note(value: nat): pass
+"""
+
+
+@pytest.mark.parametrize(
+    ("action", "is_safe"),
+    [
+        (": unused := small - 1", False),
+        (" if small > 0: note(small - 1)", True),
+        (": note(small - 1)", False),
+        (":\n    x := x + -1\n    x := x + 2", False),
+        (": unused := min(x, -1)", False),
+        (": unused := if x > 0 then x else -1", False),
+        (": unused := (x - 1) * size(node)", False),
+        (": unused := (x + 1) * size(node)", True),
+    ],
+)
+def test_negative_value_is_a_runtime_error_even_if_nothing_reads_it(action, is_safe):
+    options = ProofOptions((None,), search=False, seconds=60.0 if is_safe else 0.3)
+    assert prove(api.parse(f"{UNDERFLOWS}action compute{action}\n"), options).proved is is_safe
