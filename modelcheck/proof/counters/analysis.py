@@ -20,7 +20,7 @@ from oneleader.spec.traversal import (
     walk_expression,
     walk_with_callees,
 )
-from oneleader.spec.types import BOOL, NAT, EnumType, IntType, NatType, kind_of
+from oneleader.spec.types import BOOL, NAT, EnumType, IntType, NatType, OptionType, kind_of
 
 
 @immutable
@@ -203,8 +203,14 @@ def list_phased(protocol: Protocol, counter: VoteCounter) -> list[VoteCounter]:
         return []
     variables = [item for item in kind.variables if not item.given and not item.part]
     phases = [Phase(item.name, value) for item in variables if item.type == BOOL for value in (True, False)]
+    # The text of a phase would compare the variable with a local that shadows the value.
+    shadowing = {(local.name, local.type) for local in find_nodes(protocol.routines, ir.Local)}
     phases += [
-        Phase(item.name, value) for item in variables if isinstance(item.type, EnumType) for value in item.type.values
+        Phase(item.name, value)
+        for item in variables
+        if isinstance(item.type, EnumType)
+        for value in item.type.values
+        if shadowing.isdisjoint({(value, item.type), (value, OptionType(item.type))})
     ]
     return [replace(counter, phase=phase) for phase in phases if _begins_with_reset(protocol, counter, phase)]
 

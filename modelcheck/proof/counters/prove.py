@@ -76,7 +76,8 @@ def prove_with_counters(
         if count_proved_sizes(proof) > (0 if best is None else count_proved_sizes(best)):
             restricted = tuple(replace(part, original=protocol) for part in proof.restricted)
             counters = CounterProof(rewriting, network, lemma)
-            best = replace(_omit_line_numbers(proof), original=protocol, restricted=restricted, counters=counters)
+            proof = replace(_omit_line_numbers(proof), reduced=None)  # The lemma may not cover all of its sizes.
+            best = replace(proof, original=protocol, restricted=restricted, counters=counters)
         # Ignoring a counter can remove an unsupported construct, but never makes the spec safer.
         if not any(size.is_unsupported for size in proof.sizes):
             break

@@ -53,6 +53,8 @@ def rewrite_counters(protocol: Protocol, rewriting: Rewriting, *, is_lemma: bool
         return None
     if not all(analysis.can_be_ignored(protocol, counter) for counter in rewriting.ignored):
         return None
+    if sum(counter.phase is not None for counter in rewriting.sets) > 1:
+        return None  # One condition may test both counters, and can be guarded by only one phase.
     try:
         without_self = frozenset(counter for counter in rewriting.sets if _omits_own_vote(protocol, counter))
         return _Rewriter(protocol, without_self, is_lemma).rewrite(rewriting)
@@ -154,9 +156,13 @@ class _Rewriter:
                 self._edits[read.span] = guard(
                     read, countdowns.format_value(countdown, _get_text(source, read.span)), "0"
                 )
+        # A comparison of tuples expands into several, which all have its span. None of them may replace its text.
+        written = {(item.span, item.left.span, item.right.span) for item in find_nodes(self._items, syntax.Binary)}
         for test in find_nodes(protocol, ir.Compare):
+            if (test.span, test.left.span, test.right.span) not in written:
+                continue
             reads = list(find_nodes(test, ir.Read))
-            if len(reads) != 1 or not counter.is_read_by(read := reads[0]) or NOWHERE in (test.span, read.span):
+            if len(reads) != 1 or not counter.is_read_by(read := reads[0]) or read.span == NOWHERE:
                 continue
             counted = _get_text(source, read.span)
             if limit := countdowns.read_limit(test):

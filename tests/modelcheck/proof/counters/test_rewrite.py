@@ -1,6 +1,7 @@
 """A rewritten spec takes the same steps as the spec with its counters."""
 
 import random
+from dataclasses import replace
 
 import pytest
 
@@ -73,7 +74,11 @@ def test_a_set_of_senders_has_the_size_of_its_counter(name, size):
 
 @pytest.mark.parametrize("size", [3, 4])
 @pytest.mark.parametrize(
-    "test", ["votes != 0", "votes < 2", "votes <= 1", "votes > 1", "2 <= votes", "1 > votes", "votes == 1", "votes < 0"]
+    "test",
+    [
+        *("votes != 0", "votes < 2", "votes <= 1", "votes > 1", "2 <= votes", "1 > votes", "votes == 1", "votes < 0"),
+        *("(votes, term) > (0, 1)", "(votes, term) != (0, 1)", "(term, votes) <= (1, 0)"),
+    ],
 )
 def test_a_comparison_of_a_countdown_keeps_its_value_even_before_the_start(test, size):
     probe = f"action probe: seen := {test}\naction give_up:\n    role := follower\n    votes := 0\nleader if"
@@ -116,6 +121,13 @@ def test_a_counter_with_a_phase_can_take_every_step_of_the_original():
     assert leaders > 0
 
 
+def test_only_one_counter_can_have_a_phase():
+    protocol = api.parse(specs.REJECTIONS)
+    first, second = (list_phased(protocol, counter)[0] for counter in find_counters(protocol))
+    assert rewrite_counters(protocol, Rewriting((first, replace(second, phase=None)), ())) is not None
+    assert rewrite_counters(protocol, Rewriting((first, second), ())) is None
+
+
 def count_candidates(state):
     return sum("candidate" in process.values for process in state.processes[0])
 
@@ -137,6 +149,7 @@ def iter_two_steps(model, state):
         (("    votes: nat", "    durable votes: nat"), []),
         (("votes: nat", "votes: int 0..5"), []),
         (("leader if", "safety few: forall n in node: n.votes < 9\nleader if"), []),
+        (("leader if", "action look:\n    let hopeful = role\n    assert hopeful == role\nleader if"), ["candidate"]),
     ],
 )
 def test_a_phase_must_begin_with_a_new_count_that_nothing_else_observes(change, expected):
