@@ -22,7 +22,7 @@ from oneleader.spec.definitions import build_majority
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import find_nodes, inline_definitions, transform_tree, walk_nodes
+from oneleader.spec.traversal import find_nodes, find_reads, inline_definitions, transform_tree, walk_nodes
 from oneleader.spec.types import BOOL, SetType, is_number
 
 PARAMETER_IDENTITY = -4000
@@ -39,15 +39,21 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
     if _counts_members(protocol):
         return _spell_out(protocol, built_in)
 
+    def is_declared(test: ir.Expression) -> bool:
+        return all(call.definition in built_in for call in _list_calls(test))
+
     def rewrite(code: CodeT, kind: str | None) -> CodeT:
         def rewrite_test(node: object) -> object:
             test = _match_majority(protocol, node, kind)
-            return test if test is not None and _get_call(test).definition in built_in else node
+            if test is None or not is_declared(test):
+                return node
+            # Inlining drops an unused argument, but a step property applies whenever a variable in its text changes.
+            return test if find_reads(protocol, test) == find_reads(protocol, node) else node
 
         rewritten: CodeT = transform_tree(code, rewrite_test)
         return rewritten
 
-    if not any(_get_call(test).definition in built_in for test in _list_majority_tests(protocol)):
+    if not any(map(is_declared, _list_majority_tests(protocol))):
         return protocol
     return replace(
         rewrite(replace(protocol, definitions=(), handlers=(), procedures=()), None),
@@ -65,7 +71,7 @@ def declare_majorities(protocol: Protocol) -> Protocol:
         return rewrite_majorities(protocol)
     declared = {item.name.partition(":")[0] for item in protocol.definitions if item.span != NOWHERE}
     names = {item.name for item in protocol.definitions}
-    calls = {call.definition: call for call in map(_get_call, _list_majority_tests(protocol))}
+    calls = {call.definition: call for test in _list_majority_tests(protocol) for call in _list_calls(test)}
     added = [
         build_majority(name, ir.Local(PARAMETER_IDENTITY, "s", call.arguments[0].type))
         for name, call in calls.items()
@@ -108,8 +114,9 @@ def _list_majority_tests(protocol: Protocol) -> list[ir.Expression]:
     return [test for node in walk_nodes(code) if (test := _match_majority(protocol, node)) is not None]
 
 
-def _get_call(test: ir.Expression) -> ir.Apply:
-    return next(call for call in find_nodes(test, ir.Apply) if call.definition.partition(":")[0] == QUORUM)
+def _list_calls(test: ir.Expression) -> list[ir.Apply]:
+    """Return the calls of `quorum` in a rewritten test, which may count several process types."""
+    return [call for call in find_nodes(test, ir.Apply) if call.definition.partition(":")[0] == QUORUM]
 
 
 def _match_majority(protocol: Protocol, test: object, kind: str | None = None) -> ir.Expression | None:

@@ -187,6 +187,41 @@ def test_call_of_a_test_for_exactly_a_majority_is_rewritten():
     assert {call.definition for call in calls} == {"quorum"}
 
 
+TWO_TYPES = """protocol two_types
+process node:
+    nodes: set of node = {}
+    witnesses: set of witness = {}
+    has_won: bool = false
+process witness:
+    is_idle: bool = false
+define are_majorities(x: nat, y: nat): 2 * x > size(node) and 2 * y > size(witness)
+input add(n: node, w: witness) at node:
+    nodes := nodes + {n}
+    witnesses := witnesses + {w}
+action win at node if are_majorities(size(nodes), size(witnesses)): has_won := true
+safety claim at node: has_won implies quorum(nodes)
+"""
+
+
+def test_one_test_may_count_two_process_types():
+    protocol = api.parse(TWO_TYPES)
+    assert rewrite_majorities(protocol) is protocol
+    assert prove(declare_majorities(protocol), ProofOptions((None,), search=False, seconds=60.0)).proved
+
+
+def test_step_property_still_applies_when_an_unused_argument_changes():
+    text = """protocol unused_argument
+process node:
+    votes: set of node = {}
+    flag: bool = false
+define wins(n: nat, unused: bool): 2 * n > size(node)
+action flip: flag := not flag
+step claim: wins(size(votes), flag)
+safety has_quorum: quorum(node)
+"""
+    assert prove(api.parse(text), ProofOptions((3,), search=False, seconds=60.0)).unproved == ("claim",)
+
+
 def test_proof_without_a_quorum_keeps_its_encoding():
     protocol = api.parse(ELECTION.replace("quorum(votes)", "2 * size(votes) > size(node)"))
     assert rewrite_majorities(protocol) is protocol
