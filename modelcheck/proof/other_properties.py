@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
@@ -11,7 +10,9 @@ from dataclasses import replace
 from oneleader.modelcheck.base.run import OutOfTimeError, RunContext
 from oneleader.modelcheck.proof.attempts import ProofOptions, count_proved_sizes
 from oneleader.modelcheck.proof.result import Proof
+from oneleader.spec import syntax
 from oneleader.spec.diagnostics import SpecError
+from oneleader.spec.parser import parse
 from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
@@ -45,6 +46,10 @@ def prove_other_properties(
 
 def _omit_properties(protocol: Protocol, names: Collection[str]) -> Protocol:
     """Remove declarations from the text of a spec, to which a proof appends its clauses. Raises SpecError."""
-    declaration = rf"^(?:safety|step|invariant) +(?:{'|'.join(names)})\b.*\n(?:(?:[ \t)}}#].*)?\n)*"
-    text = re.sub(declaration, "", protocol.source.text + "\n", flags=re.MULTILINE)
-    return check(Source(protocol.source.name, text))[0]
+    source = protocol.source
+    lines, items = list(source.lines), parse(source).items
+    ends = [*(item.span.line for item in items[1:]), len(lines) + 1]
+    for item, end in zip(items, ends, strict=True):
+        if isinstance(item, syntax.PropertyItem) and item.name.text in names:
+            lines[item.span.line - 1 : end - 1] = [""] * (end - item.span.line)
+    return check(Source(source.name, "\n".join(lines) + "\n"))[0]

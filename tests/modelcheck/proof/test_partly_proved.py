@@ -69,3 +69,10 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     assert proof.not_decided == ["few_terms"]
     assert not proof.is_certifiable
     assert any(line.lstrip().startswith("Proved") for line in describe_proof(proof, failure, 0.0, ()))
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_omitted_property_leaves_none_of_its_lines_to_the_one_before(newline) -> None:
+    longer = ONE_VOTE.replace("check small", "safety open: false\n\n    or true\ncheck small")
+    protocol, expected = (check(Source("counted", text.replace("\n", newline)))[0] for text in (longer, ONE_VOTE))
+    assert other_properties._omit_properties(protocol, ["open"]).properties == expected.properties
