@@ -199,7 +199,10 @@ def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
 
 
 def _describe_method(proof: Proof, seconds: float, verbose: bool) -> Iterator[str]:
-    if any(size.proved for part in proof.parts for size in part.sizes):
+    has_proved_size = any(size.proved for part in proof.parts for size in part.sizes)
+    if proof.reduced is not None and not has_proved_size:
+        yield from _describe_method(replace(proof.reduced, inferred=()), seconds, verbose)  # Its clauses are not shown.
+    if has_proved_size:
         yield f"induction, with no bound on terms, steps or messages ({proof.solver}, {seconds:.1f} s)"
         if inferred := sum(len(part.inferred) for part in proof.parts):
             yield f"the prover added {count(inferred, 'clause')} to make the invariant inductive" + (
@@ -400,7 +403,7 @@ def describe_recheck(result: CertificateVerdict, seconds: float) -> Iterator[str
     yield from format_section("Recovery", map(sanitize_line, recovery))
     yield from format_section("At run time", _list_guarantees(result.guarantees))
     timing = (line for claim in result.claims for line in claim.time)
-    yield from format_section("Assumptions", [result.assumptions, *timing])
+    yield from format_section("Assumptions", [result.assumptions, *timing, *result.trusted])
     yield from format_section("Not claimed", _list_unclaimed(result))
     obligations, sat_proofs = count(counted.obligations, "obligation"), count(counted.refutations, "SAT proof")
     method = [

@@ -298,6 +298,9 @@ class RecheckFile(Part):
     assumptions: Annotated[
         str, with_description("The network and the faults, as text, with a note if they differ from the spec's.")
     ]
+    trusted: Annotated[
+        list[str], with_description("A sentence about the model of membership change, if the proof relies on it.")
+    ]
     numbers: Unbounded
     solver: str
     made_by: Annotated[str, with_description("The version and build that the certificate names as its author.")]
@@ -350,6 +353,7 @@ def recheck_to_json(result: CertificateVerdict, about: Protocol | None, seconds:
             left_open=list(result.left_open),
             not_decided=list(result.not_decided),
             assumptions=result.assumptions,
+            trusted=list(result.trusted),
             numbers="unbounded",
             solver=result.solver,
             made_by=result.made_by,

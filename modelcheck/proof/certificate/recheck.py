@@ -37,6 +37,7 @@ from oneleader.modelcheck.proof.certificate.write import (
     without_to_json,
 )
 from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
 from oneleader.modelcheck.proof.scope import format_size
 from oneleader.modelcheck.proof.solvers import cvc5_version
 from oneleader.modelcheck.proof.statements import extract_claim_names
@@ -44,6 +45,8 @@ from oneleader.modelcheck.render.report import describe_faults, describe_network
 from oneleader.modelcheck.semantics.properties import property_names
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
+
+TRUSTS_MEMBERSHIP = "The proof trusts the model of membership change, and the rules that relate the spec's steps to it."
 
 
 @immutable
@@ -96,6 +99,8 @@ class CertificateVerdict:
     """The recovery goals that the certificate claims, each with a size."""
     guarantees: tuple[GuaranteeResult, ...]
     """The guarantees of the runtime that the certificate claims."""
+    trusted: tuple[str, ...]
+    """A sentence for each model of a protocol that the proof relies on."""
     spec: Protocol | None = field(compare=False, repr=False)
     """The spec in the certificate, or None if it could not be loaded."""
 
@@ -188,6 +193,7 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
     return CertificateVerdict(
         recovery=recovery,
         guarantees=tuple(GuaranteeResult(entry.name, "", entry.largest_size) for entry in claimed.manifest.guarantees),
+        trusted=(TRUSTS_MEMBERSHIP,) if _uses_membership_model(claimed) else (),
         spec=specs.original,
         protocol=claimed.manifest.protocol,
         spec_sha256=claimed.manifest.spec_sha256,
@@ -206,6 +212,12 @@ def _verify_certificate(folder: Path, spec: Protocol | None, solving: Cvc5Option
         matches_stored=all(size.matches_stored for size in checked),
         matches_titles=all(size.matches_titles for size in checked),
     )
+
+
+def _uses_membership_model(claimed: CertificateContents) -> bool:
+    """Return whether a claim follows from that model. Only a guarantee for changing members has a largest size."""
+    has_theorem = any(MEMBERSHIP_THEOREM in group.told.invariant for group in claimed.groups)
+    return has_theorem or any(entry.largest_size is not None for entry in claimed.manifest.guarantees)
 
 
 def _check_counting_lemma(

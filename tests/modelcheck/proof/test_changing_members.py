@@ -9,11 +9,13 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions, make_setting
+from oneleader.modelcheck.proof.certificate.recheck import TRUSTS_MEMBERSHIP
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.changing_members import changes_members, try_theorem
 from oneleader.modelcheck.proof.layers.membership_roles import StampedMessage, find_membership_roles
-from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM
+from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT
 from oneleader.modelcheck.proof.layers.roles import UnmetError
 from oneleader.modelcheck.proof.prove import prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -140,7 +142,10 @@ def test_theorem_is_refused_for_a_spec_with_fixed_members():
 def test_certificate_is_confirmed_only_with_the_theorem(tmp_path):
     proof = prove(api.parse(SPECS["members"]), PATIENT)
     save_certificate(proof, tmp_path / "proof", "0.0", RunContext(), CertificateOptions())
-    assert api.recheck(tmp_path / "proof", query_seconds=120).exit_status == 0
+    rechecked = api.recheck(tmp_path / "proof", query_seconds=120)
+    assert rechecked.exit_status == 0
+    assert rechecked.to_json()["trusted"] == [TRUSTS_MEMBERSHIP]
+    assert TRUSTS_MEMBERSHIP in " ".join(rechecked.to_text().split())
     path = tmp_path / "proof" / "manifest.json"
     manifest = json.loads(path.read_text())
     manifest["invariant"].remove(MEMBERSHIP_THEOREM)
@@ -161,6 +166,7 @@ def test_one_leader_per_term_is_reported_although_other_properties_stay_open():
     assert not proof.proved
     assert "one_leader_per_token" not in proof.not_decided
     assert {"quorums_overlap", "leader_holds_quorum"} <= set(proof.not_decided)
+    assert THEOREM_TEXT in " ".join(" ".join(describe_proof(proof, None, 0.0, ())).split())
 
 
 @pytest.mark.slow
