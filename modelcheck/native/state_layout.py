@@ -17,8 +17,9 @@ from typing import assert_never
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec.environment import may_be_down, may_be_split
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import Broadcast, Message, Send
-from oneleader.spec.traversal import walk_nodes
+from oneleader.spec.protocol import Apply, Broadcast, Message, Send
+from oneleader.spec.traversal import walk_nodes, walk_with_callees
+from oneleader.spec.type_rules import is_natural
 from oneleader.spec.types import (
     BoolType,
     EnumType,
@@ -31,6 +32,7 @@ from oneleader.spec.types import (
     SetType,
     Type,
     Value,
+    is_number,
 )
 
 WORD_BITS = 64
@@ -321,6 +323,10 @@ class Layout:
             yield Block("side", (), 1, PlainValue())
         leader = model.protocol.leader
         if leader is not None and leader.kind == kind.name:
+            # The argument of a definition is not checked against its type, so even a `nat` result can be negative.
+            calls = (node for node in walk_with_callees(model.protocol, leader.token) if isinstance(node, Apply))
+            if any(is_number(item.type) and not is_natural(item) for call in calls for item in call.arguments):
+                raise UnsupportedModelError("the native engine cannot store a token that may be negative")
             yield Block("led", (Dim(model.caps.token + 1),), 1, PlainValue())
         if model.network.is_growing_set:
             for sending in self.sendings:
