@@ -26,6 +26,7 @@ BROKEN = {
     "confirmed_flags": ("r >= read_round", "r + 1 >= read_round"),
     "counted_replies": ("durable request_id", "request_id"),
     "deferred_reply": (" and id == request_id", ""),
+    "failover_monitor": ("    target := d\n    failover := inactive\n", "    target := d\n"),
     "generic_rpc": (" and call_term[peer] == term", ""),
     "incarnation": (" and b == boots", ""),
     "logcabin": ("epoch\n        if read", "current_epoch\n        if read"),

@@ -17,6 +17,7 @@ from oneleader.modelcheck.proof.inference.relational.fact import (
     comparison_sort,
     everyone,
     has_value,
+    is_process,
     list_fact_types,
     list_mode_values,
 )
@@ -27,6 +28,7 @@ from oneleader.modelcheck.proof.inference.relational.number_families import may_
 from oneleader.spec import protocol as ir
 from oneleader.spec.conditions import conjuncts
 from oneleader.spec.immutable import immutable
+from oneleader.spec.order import process_in
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import (
@@ -38,10 +40,9 @@ from oneleader.spec.traversal import (
     substitute_locals,
     substitute_part,
     substitute_self,
-    walk_nodes,
     walk_with_callees,
 )
-from oneleader.spec.types import BOOL, NAT, kind_of
+from oneleader.spec.types import BOOL, NAT, OptionType, kind_of
 
 VOTER_IDENTITY = -2700
 """The identity of the variable that ranges over the members of a quorum."""
@@ -95,13 +96,7 @@ def iter_quorum_lemmas(protocol: Protocol, inclusions: Sequence[Inclusion]) -> I
 def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
     """Yield a tally for everything that can follow from a test of the set that `inclusion` is about."""
     members, witness = inclusion.subject, inclusion.witness
-    consequences = [
-        effect.statement
-        for effect in list_effects(protocol)
-        if any(
-            isinstance(part, ir.Read) and part.variable == members.declared_name for part in walk_nodes(effect.tests)
-        )
-    ]
+    consequences = _list_consequences(protocol, members.declared_name)
     sent = {consequence.message for consequence in consequences if isinstance(consequence, ir.Send | ir.Broadcast)}
     assigned = {consequence.variable for consequence in consequences if isinstance(consequence, ir.Assign)}
     votes = [
@@ -120,8 +115,10 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
             for column in (
                 column for column in subject.columns if isinstance(column, ir.Read) and column.variable in assigned
             ):
-                for value in list_mode_values(column):
-                    yield _Tally(subject, (has_value(column, value),), witness, tuple(ties.values()))
+                modes = [has_value(column, value) for value in list_mode_values(column)]
+                if not _makes_leader(protocol, consequences) and is_process(column):
+                    modes += _list_presence_tests(column)
+                yield from (_Tally(subject, (mode,), witness, tuple(ties.values())) for mode in modes)
         elif subject.form is Form.LED or (subject.form is Form.MESSAGE and subject.declared_name in sent):
             # The owner's variables may have changed since, so only its identity and the subject's numbers remain.
             addressed = [condition for (own, _), condition in ties.items() if own == 1]
@@ -131,6 +128,39 @@ def _iter_tallies(protocol: Protocol, inclusion: Inclusion) -> Iterator[_Tally]:
                     [equality(own, other)] for own, other in pairs if may_equal(protocol, (vote, own), (subject, other))
                 ]
                 yield from (_Tally(subject, (), vote, (*addressed, *item)) for item in (same if pairs else [[]]))
+
+
+def _list_consequences(protocol: Protocol, variable: str) -> list[ir.Statement]:
+    """Return the statements that follow a test of a set.
+
+    A process that appoints another may remember its victory first, so a test of what it has remembered counts too.
+    """
+    effects = list_effects(protocol)
+    tested: set[str] = set()
+    remembered = {variable}
+    while not remembered <= tested:
+        tested |= remembered
+        following = [
+            item for item in effects if any(read.variable in tested for read in find_nodes(item.tests, ir.Read))
+        ]
+        consequences = [item.statement for item in following]
+        if _makes_leader(protocol, consequences):
+            break
+        remembered = {item.variable for item in consequences if isinstance(item, ir.Assign)}
+    return consequences
+
+
+def _makes_leader(protocol: Protocol, statements: Sequence[ir.Statement]) -> bool:
+    """Return whether one of the statements assigns a variable of the leader condition, or the spec has no leader."""
+    if protocol.leader is None:
+        return True
+    roles = {name for _, name in find_reads(protocol, protocol.leader.condition)}
+    return any(isinstance(item, ir.Assign) and item.variable in roles for item in statements)
+
+
+def _list_presence_tests(column: ir.Expression) -> list[ir.Expression]:
+    is_optional = isinstance(column.type, OptionType)
+    return [ir.Compare(ir.Comparison.DIFFERENT, column, ir.Constant(None, column.type))] if is_optional else []
 
 
 def _list_numbers(fact: Fact) -> list[ir.Expression]:
@@ -174,11 +204,12 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         return
     roles = {name for _, name in find_reads(protocol, leader.condition)}
     effects = list_effects(protocol)
-    announced = {
-        effect.statement.message
-        for effect in effects
-        if isinstance(effect.statement, ir.Send | ir.Broadcast) and contains_node(effect.tests, ir.Apply)
-    }
+    counted = (fact.declared_name for fact in list_fact_types(protocol) if fact.form is Form.MEMBER)
+    consequences = [
+        *(effect.statement for effect in effects if contains_node(effect.tests, ir.Apply)),
+        *(statement for variable in counted for statement in _list_consequences(protocol, variable)),
+    ]
+    announced = {item.message for item in consequences if isinstance(item, ir.Send | ir.Broadcast)}
     appointments = {
         effect.trigger.message
         for effect in effects
@@ -188,11 +219,12 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
     for message in list_fact_types(protocol, 1):
         is_appointment = message.form is Form.MESSAGE and message.declared_name in announced & appointments
         for number in _list_numbers(message) if is_appointment and message.bound[1].type == led.bound[0].type else ():
-            same = conjoin_expressions([equality(message.bound[1], led.bound[0]), equality(number, led.bound[1])])
-            expression = make_universal_implication([led], [], message.quantified(ir.Quantifier.EXISTS, same))
-            yield Lemma(
-                expression, "leader was appointed", f"every past or present leader was sent a {message.declared_name}"
-            )
+            addressed = [equality(message.bound[1], led.bound[0]), equality(number, led.bound[1])]
+            named = [item for item in message.bound[2:] if process_in(item.type) == led.bound[0].type]
+            for same in (addressed, *([*addressed, equality(item, led.bound[0])] for item in named)):
+                is_sent = message.quantified(ir.Quantifier.EXISTS, conjoin_expressions(same))
+                role = f"every past or present leader was sent a {message.declared_name}"
+                yield Lemma(make_universal_implication([led], [], is_sent), "leader was appointed", role)
 
 
 def iter_unique_leader_lemmas(protocol: Protocol) -> Iterator[Lemma]:
