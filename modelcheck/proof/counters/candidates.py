@@ -286,10 +286,11 @@ class _Candidates:
                     records += [equality(entry, unset), _differ(entry, unset)]
             facts += product({(): None, self._apart: None}, records)
         everyone = ir.Everyone(SetType(ProcessType(self._counter.kind)))
-        for phase, (premises, fact) in product(self._phases, facts):
-            body = ir.Quantification(
-                ir.Quantifier.FORALL, self._voter, self._counted, _imply((*phase, *premises), fact)
-            )
+        claims = [_imply((*phase, *premises), fact) for phase, (premises, fact) in product(self._phases, facts)]
+        # A count may be reset in a phase before its round begins, and then stays empty or has only the own vote.
+        claims += [_imply(apart, ir.Not(case)) for apart in ((), self._apart) for (case,) in self._phases[1:]]
+        for claim in claims:
+            body = ir.Quantification(ir.Quantifier.FORALL, self._voter, self._counted, claim)
             expression = ir.Quantification(ir.Quantifier.FORALL, self._owner, everyone, body)
             yield Lemma(expression, f"{self._counter.variable}_is_remembered", "a counted vote is remembered")
 

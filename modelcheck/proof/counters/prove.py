@@ -19,7 +19,7 @@ from oneleader.modelcheck.proof.attempts import (
     make_setting,
     make_unattempted_proof,
 )
-from oneleader.modelcheck.proof.counters.analysis import find_counters, list_phased
+from oneleader.modelcheck.proof.counters.analysis import VoteCounter, find_counters, list_phased
 from oneleader.modelcheck.proof.counters.candidates import CountingClauses
 from oneleader.modelcheck.proof.counters.obstacles import USE_A_SET, decides_leadership, find_obstacle, needs_rewriting
 from oneleader.modelcheck.proof.counters.rewrite import Rewriting, rewrite_counters
@@ -33,6 +33,7 @@ from oneleader.modelcheck.proof.scope import find_singleton_kinds, resolve_assum
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.protocol import PropertyKind, Protocol
 from oneleader.spec.traversal import walk_with_callees
+from oneleader.spec.types import IntType
 
 MAX_COUNTERS = 4
 """The most counters in a spec. Every subset of them may be tried as the one that becomes sets."""
@@ -81,7 +82,15 @@ def prove_with_counters(
         # Ignoring a counter can remove an unsupported construct, but never makes the spec safer.
         if not any(size.is_unsupported for size in proof.sizes):
             break
+        if best is not None and any(_may_overflow(protocol, counter) for counter in rewriting.sets):
+            break
     return best
+
+
+def _may_overflow(protocol: Protocol, counter: VoteCounter) -> bool:
+    """Return whether a counter that decides the election has a range, which some number of processes exceeds."""
+    declared = protocol.kind(counter.kind).variable(counter.variable)
+    return isinstance(declared.type, IntType) and decides_leadership(protocol, counter)
 
 
 def shorten_search(options: ProofOptions) -> ProofOptions:

@@ -81,6 +81,17 @@ PRE_VOTE = edit(
 )
 """Answers to an earlier pre-vote are counted again, which is harmless."""
 
+EARLY_RESET = edit(
+    ONE_REQUEST,
+    ("follower | candidate", "follower | hopeful | candidate"),
+    (
+        "action stand if role != leader:",
+        "action prepare if role != leader:\n    role := hopeful\n    votes := 1\naction stand if role == hopeful:",
+    ),
+    ("    votes := 0\n    count_vote()\n", ""),
+)
+"""The counter is reset one phase before the term changes."""
+
 COUNTDOWN = edit(
     ONE_REQUEST,
     ("votes := votes + 1", "votes := max(votes - 2, 0)"),

@@ -23,7 +23,7 @@ def list_rewritten(result):
 
 
 @pytest.mark.parametrize(
-    "name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY", "COUNTDOWN", "PENDING"]
+    "name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY", "EARLY_RESET", "COUNTDOWN", "PENDING"]
 )
 def test_a_counter_is_proved_for_any_number_of_nodes(name):
     result = prove(getattr(specs, name))
@@ -76,6 +76,14 @@ def test_a_counter_with_a_range_is_proved_for_the_sizes_that_fit():
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
     assert "`nat`" in result.to_text()
     assert "(line " not in result.to_json()["sizes"][1]["refused"]
+
+
+def test_a_deciding_counter_with_a_range_is_rewritten_only_once():
+    lines = []
+    text = specs.edit(specs.REJECTIONS, ("votes: nat", "votes: int 0..5"), (", votes <= 3", ""))
+    result = prove(text, sizes=[3, "any"], recovery_seconds=0.01, progress=lines.append)
+    assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
+    assert sum(line.startswith("3 nodes: ") and "obligations" in line for line in lines) == 1
 
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
