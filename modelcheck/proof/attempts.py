@@ -51,6 +51,8 @@ class ProofOptions:
     recovery_seconds: float = 600.0
     search_deadline: float = math.inf
     """The value of `time.monotonic()` at which all searches end. `start_clock` sets it."""
+    reuses_invariant: bool = False
+    """Whether to try the previous invariant on a spec whose counters have become sets."""
 
     def start_clock(self) -> ProofOptions:
         """Return options whose searches end `search_seconds` from now, unless they already have an earlier end."""

@@ -28,6 +28,7 @@ from oneleader.modelcheck.proof.inference.clause_source import FIRST_SIZE
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.modelcheck.proof.inferred_clauses import append_clauses
 from oneleader.modelcheck.proof.majorities import declare_majorities
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.open_obligations import guess_inductive, list_open_obligations, only_implications_fail
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
@@ -61,18 +62,21 @@ def prove_from_stored(
     """
     assumptions = resolve_assumptions(protocol, options.network, options.faults)
     has_clauses = any(claim.kind is PropertyKind.INVARIANT for claim in protocol.properties)
-    if has_clauses or protocol.timed or any(group_by_excluded_faults(protocol, assumptions.faults)):
+    if has_clauses or any(group_by_excluded_faults(protocol, assumptions.faults)):
         return None
-    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in list_stored_invariants(protocol))
+    templates = () if protocol.timed else list_stored_invariants(protocol)
+    built_in = ((f"the built-in spec {name}", clauses) for name, clauses in templates)
     candidates = chain([("the previous proof", previous)] if previous else [], built_in)
     # The quick test only saves time if it fails, and a built-in spec passes it with its own invariant.
     is_first_inductive = not previous and is_unedited_template(protocol)
     is_first_inductive &= assumptions == resolve_assumptions(protocol, None, None)
     for index, (origin, clauses) in enumerate(candidates):
-        attempts = Attempts(append_clauses(protocol, clauses), options, assumptions)
+        hints = load_hints(protocol) if clauses is previous else SolverHints()
+        is_weakened = hints.is_for_any_network and holds_on_any_network(protocol, assumptions)
+        network = WEAKEST_NETWORK if is_weakened else assumptions.network
+        attempts = Attempts(append_clauses(protocol, clauses), options, replace(assumptions, network=network))
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
-            hints = load_hints(protocol) if clauses is previous else SolverHints()
             deadline = max(options.search_deadline, time.monotonic() + STORED_SECONDS)
             try:
                 proof = prove_with_own_clauses(attempts, run.until(deadline), hints)

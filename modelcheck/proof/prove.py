@@ -14,7 +14,6 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import DEFAULT_RUN, OutOfTimeError, RunContext
 from oneleader.modelcheck.base.scheduler import Reason, Strategy, run_strategies
 from oneleader.modelcheck.proof import counterexamples, own_clauses, searches
@@ -33,6 +32,7 @@ from oneleader.modelcheck.proof.counters.prove import prove_with_counters, short
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.lease_advice import describe_lease_templates
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.other_properties import prove_other_properties
 from oneleader.modelcheck.proof.recovery.extend import supports_recovery, try_recovery
 from oneleader.modelcheck.proof.recovery.schedule import list_recovers
@@ -45,6 +45,7 @@ from oneleader.modelcheck.proof.stored_attempt import StoredAttempt
 from oneleader.modelcheck.proof.stored_invariants import (
     SolverHints,
     load_previous_invariant,
+    may_reuse,
     save_hints,
     save_invariant,
 )
@@ -153,15 +154,16 @@ def _prove_by_induction(task: ProofTask, run: RunContext) -> Conclusion:
         return bool(violations)
 
     require_solvers()
-    proof = prove(protocol, options, run, is_refuted)
+    proof = prove(protocol, replace(options, reuses_invariant=task.use_stored and may_reuse(run)), run, is_refuted)
     if proof.was_out_of_time:
         proof = replace(max([proof, *task.partial_proofs], key=count_proved_sizes), was_out_of_time=True)
     if proof.proved:
         proof = _add_recovery(task, proof, run)
-        if _may_reuse(run) and proof.inferred and proof.counters is None and not proof.uses_membership_theorem:
-            save_invariant(protocol, format_clauses(proof.inferred))
+        if may_reuse(run):
+            # The clauses of the theorem are no invariant by themselves.
+            save_invariant(protocol, "" if proof.uses_membership_theorem else format_clauses(proof.inferred))
             uses = next((size.uses for size in proof.sizes if size.size is None), {})
-            save_hints(protocol, SolverHints(proof.clauses, uses))
+            save_hints(protocol, SolverHints(proof.clauses, uses, proof.network == WEAKEST_NETWORK))
         return proof, None
     if violations:
         return proof, violations[0]
@@ -215,7 +217,7 @@ def prove_or_refute(task: ProofTask, run: RunContext) -> Conclusion:
     """Decide a spec's safety properties as far as the time limits allow. Raises like `prove`."""
     with ExitStack() as cleanup:
         if task.options.search and task.use_stored:
-            previous = load_previous_invariant(task.protocol) if _may_reuse(run) else ()
+            previous = load_previous_invariant(task.protocol) if may_reuse(run) else ()
             task.stored = cleanup.enter_context(closing(StoredAttempt(task.protocol, task.options, previous)))
             if task.protocol.checks:
                 task.stored.start(run)
@@ -247,11 +249,6 @@ def _add_recovery(task: ProofTask, proof: Proof, run: RunContext) -> Proof:
 def _announce_safety(task: ProofTask, proof: Proof) -> None:
     if proof.proved and supports_recovery(proof, task.options):
         task.on_safety(proof)
-
-
-def _may_reuse(run: RunContext) -> bool:
-    # A resumed proof must repeat the steps of the interrupted one.
-    return is_reuse_enabled() and not run.cache.is_active
 
 
 def _needs_more_checks(proof: Proof, verdicts: Sequence[Verdict]) -> bool:
@@ -350,7 +347,9 @@ def _prove_group(attempts: Attempts, run: RunContext, is_refuted: Refuter | None
     proof = attempts.best if isinstance(result, Reason) else result
     assert proof is not None  # Otherwise the last strategy would have applied.
     proof = max(proof, attempts.own or proof, key=count_proved_sizes)
-    proof = proof if proof.proved else replace(proof, reduced=attempts.reduced)
+    # A verdict names one network, and the reduced proof does not cover a weaker one.
+    if not proof.proved and proof.assumptions == attempts.assumptions:
+        proof = replace(proof, reduced=attempts.reduced)
     return replace(proof, search_limits=tuple(attempts.limits), is_searchable=attempts.is_searchable)
 
 
@@ -375,10 +374,16 @@ def prove(
     z3_version()
     options = options.start_clock()
     limits: list[str] = []
-    if options.search and (proof := prove_with_counters(protocol, options, run, _prove_as_written, limits.append)):
+    if options.search and (proof := prove_with_counters(protocol, options, run, _prove_rewritten, limits.append)):
         return proof
     proof = _prove_as_written(protocol, shorten_search(options) if limits else options, run, is_refuted)
     return replace(proof, search_limits=(*limits[:1], *proof.search_limits))
+
+
+def _prove_rewritten(protocol: Protocol, options: ProofOptions, run: RunContext) -> Proof:
+    previous = load_previous_invariant(protocol) if options.reuses_invariant else ()
+    stored = own_clauses.prove_from_stored(protocol, options, run, previous) if previous else None
+    return stored or _prove_as_written(protocol, options, run)
 
 
 def _prove_as_written(

@@ -9,7 +9,8 @@ from dataclasses import field
 from functools import lru_cache
 from pathlib import Path
 
-from oneleader.modelcheck.base.earlier_runs import load_entry, store_entry
+from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled, load_entry, store_entry
+from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.inference.printing.declarations import ClauseDeclaration
 from oneleader.spec.builtin import PROTOCOLS, list_builtin_specs
@@ -37,6 +38,16 @@ def is_unedited_template(protocol: Protocol) -> bool:
     return protocol.source.text == list_builtin_specs(PROTOCOLS)[protocol.name].read_text(encoding="utf-8")
 
 
+def may_reuse(run: RunContext) -> bool:
+    """Return whether a run may use earlier proofs. A resumed proof must repeat the steps of the interrupted one."""
+    return is_reuse_enabled() and not run.cache.is_active
+
+
+def was_proved(protocol: Protocol) -> bool:
+    """Return whether this or an earlier version of a spec has been proved."""
+    return load_entry(_make_key(protocol)) is not None
+
+
 def load_previous_invariant(protocol: Protocol) -> tuple[ClauseDeclaration, ...]:
     """Return the clauses that were saved for an earlier version of a spec, if they are well-typed for this one."""
     text = load_entry(_make_key(protocol))
@@ -57,22 +68,23 @@ class SolverHints:
 
     clauses: tuple[str, ...] = ()
     uses: Mapping[str, Uses] = field(default_factory=dict)
+    is_for_any_network: bool = False
+    """Whether the invariant was proved on the weakest network, whose formulas are the simplest."""
 
 
 def save_hints(protocol: Protocol, hints: SolverHints) -> None:
     """Save the hints for the invariant that `save_invariant` has saved."""
-    content = zlib.compress(json.dumps([hints.clauses, hints.uses]).encode())
-    store_entry(f"hints for the {_make_key(protocol)}", content.hex())
+    content = zlib.compress(json.dumps([hints.clauses, hints.uses, hints.is_for_any_network]).encode())
+    store_entry(f"solver hints for the {_make_key(protocol)}", content.hex())
 
 
 def load_hints(protocol: Protocol) -> SolverHints:
-    text = load_entry(f"hints for the {_make_key(protocol)}")
+    text = load_entry(f"solver hints for the {_make_key(protocol)}")
     if text is None:
         return SolverHints()
-    clauses, uses = json.loads(zlib.decompress(bytes.fromhex(text)))
-    return SolverHints(
-        tuple(clauses), {name: {goal: tuple(used) for goal, used in goals.items()} for name, goals in uses.items()}
-    )
+    clauses, lists, is_for_any_network = json.loads(zlib.decompress(bytes.fromhex(text)))
+    uses = {name: {goal: tuple(used) for goal, used in goals.items()} for name, goals in lists.items()}
+    return SolverHints(tuple(clauses), uses, is_for_any_network)
 
 
 def _make_key(protocol: Protocol) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from oneleader.modelcheck.base.earlier_runs import is_reuse_enabled
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.own_clauses import prove_from_stored
@@ -13,7 +12,7 @@ from oneleader.modelcheck.proof.recovery.extend import add_recovery, is_election
 from oneleader.modelcheck.proof.recovery.schedule import CAN_ELECT, RecoveryProof
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.solvers import MissingSolverError
-from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant
+from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, may_reuse, was_proved
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.tools.compare.result import NOT_PROVED, PROVED, ProofStatus
@@ -35,15 +34,17 @@ def prove_sizes(
 ) -> Proofs:
     """Prove what can be proved for these sizes and for any number of nodes.
 
-    Unless a proof `is_required`, the slow search for an invariant runs only if a recovery proof is likely to follow
-    from it, and if a bounded check (`is_violated`) has found no counterexample.
+    Unless a proof `is_required`, the slow search for an invariant runs only if the spec has been proved before or a
+    recovery proof is likely to follow, and if a bounded check (`is_violated`) has found no counterexample.
     """
-    options = ProofOptions((*nodes, None), search_seconds=600.0 if is_required else SEARCH_SECONDS)
+    is_known = may_reuse(run) and was_proved(protocol)
+    seconds = 600.0 if is_required else SEARCH_SECONDS
+    options = ProofOptions((*nodes, None), search_seconds=seconds, reuses_invariant=is_known)
     try:
-        previous = load_previous_invariant(protocol) if is_reuse_enabled() and not run.cache.is_active else ()
+        previous = load_previous_invariant(protocol) if is_known else ()
         proof = prove_from_stored(protocol, options, run, previous)
         if proof is None:
-            if not is_required and (not is_election_promising(protocol) or is_violated()):
+            if not is_required and (not (is_known or is_election_promising(protocol)) or is_violated()):
                 return Proofs({})
             proof = prove(protocol, options, run)
         proof = add_recovery(proof, options, run, goals=[CAN_ELECT])

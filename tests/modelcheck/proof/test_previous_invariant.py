@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import multiprocessing
+from pathlib import Path
 
 import pytest
 
@@ -14,6 +15,7 @@ from oneleader.modelcheck.proof.attempts import ProofOptions
 from oneleader.modelcheck.proof.stored_invariants import load_previous_invariant, save_invariant
 from oneleader.tools.compare.proofs import prove_sizes
 from oneleader.tools.compare.result import PROVED
+from tests.modelcheck.proof.counters.specs import ONE_REQUEST
 
 SPEC = """protocol stages
 
@@ -127,3 +129,29 @@ def test_previous_invariant_is_given_up_after_the_search_time(monkeypatch):
     assert own_clauses.prove_from_stored(protocol, expired, previous=previous).proved
     monkeypatch.setattr(own_clauses, "STORED_SECONDS", -1.0)
     assert own_clauses.prove_from_stored(protocol, expired, previous=previous) is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "text",
+    [ONE_REQUEST, (Path(__file__).parent / "shapes" / "paxos_lease.elect").read_text()],
+    ids=["counter", "lease"],
+)
+def test_previous_invariant_of_a_counter_or_a_lease_replaces_the_search(text, monkeypatch):
+    monkeypatch.setattr(own_clauses, "STORED_SECONDS", 1800.0)
+    results = []
+    for _ in range(2):
+        lines = []
+        result = api.prove(api.parse(text), sizes=[3], search_seconds=1800, progress=lines.append)
+        results.append((result.answer, any("searching for an inductive" in line for line in lines)))
+    assert results == [("proved", True), ("proved", False)]
+    compared = prove_sizes(api.parse(text), (3,), DEFAULT_RUN, is_required=False, is_violated=lambda: False)
+    assert compared.safety[3].status == PROVED
+
+
+@pytest.mark.slow
+def test_previous_invariant_does_not_prove_a_counter_on_a_network_that_duplicates():
+    unchecked = ONE_REQUEST.partition("check small")[0]
+    assert api.prove(api.parse(unchecked), sizes=[5]).answer == "proved"
+    duplicating = unchecked.replace("loss, reordering", "loss, duplication, reordering")
+    assert api.prove(api.parse(duplicating), sizes=[5], search_seconds=10).answer != "proved"
