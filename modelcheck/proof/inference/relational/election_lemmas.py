@@ -136,18 +136,14 @@ def _list_consequences(protocol: Protocol, variable: str) -> list[ir.Statement]:
     A process that appoints another may remember its victory first, so a test of what it has remembered counts too.
     """
     effects = list_effects(protocol)
-    tested: set[str] = set()
-    remembered = {variable}
-    while not remembered <= tested:
-        tested |= remembered
-        following = [
-            item for item in effects if any(read.variable in tested for read in find_nodes(item.tests, ir.Read))
-        ]
-        consequences = [item.statement for item in following]
-        if _makes_leader(protocol, consequences):
-            break
+    tested = {variable}
+    while True:
+        following = (item for item in effects if tested & {read.variable for read in find_nodes(item.tests, ir.Read)})
+        consequences: list[ir.Statement] = [item.statement for item in following]
         remembered = {item.variable for item in consequences if isinstance(item, ir.Assign)}
-    return consequences
+        if remembered <= tested or _makes_leader(protocol, consequences):
+            return consequences
+        tested |= remembered
 
 
 def _makes_leader(protocol: Protocol, statements: Sequence[ir.Statement]) -> bool:
