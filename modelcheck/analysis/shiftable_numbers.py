@@ -31,7 +31,7 @@ from oneleader.spec.immutable import immutable
 from oneleader.spec.instance import Caps
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.traversal import iter_subexpressions, walk_nodes
-from oneleader.spec.types import NatType, Type, Value, is_number
+from oneleader.spec.types import IntType, NatType, Type, Value, is_number
 
 MAX_EPOCHS = 4
 """The maximum number of shifted epochs, because a step label has only a few bits to record shifts."""
@@ -129,6 +129,9 @@ def _build_flow_graph(model: Model) -> _FlowGraph:
             _read(handler.guard, handler.kind, flows)
         _visit_statements(handler.body, handler.kind, flows)
     for procedure in protocol.procedures:
+        for parameter in procedure.parameters:
+            if isinstance(_element_type(parameter.type), IntType):  # A call checks the argument against the range.
+                flows.fix(("local", parameter.identity))
         _visit_statements(procedure.body, procedure.kind, flows)
     for claim in protocol.properties:
         for part in (claim.expression, claim.then):

@@ -160,3 +160,9 @@ def test_lower_epochs_drops_stale_messages_from_message_set() -> None:
 
 def test_unrelated_variable_range_does_not_affect_shifting() -> None:
     assert "term" in shifted(changed(COUNTER, ("level: int 0..3", "level: int 0..9")))
+
+
+@pytest.mark.parametrize(("type_", "is_shiftable"), [("nat", True), ("int 0..3", False), ("int 0..3?", False)])
+def test_number_is_not_shiftable_if_a_call_checks_its_range(type_: str, is_shiftable: bool) -> None:
+    text = f"{COUNTER}procedure note(value: {type_}): pass\n"
+    assert ("term" in shifted(text, "note(t)")) is is_shiftable
