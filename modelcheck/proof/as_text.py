@@ -145,6 +145,8 @@ def _list_assumptions(proof: Proof, failure: ProofFailure | None) -> Iterator[st
     own = proof.original.network
     is_worse = includes_own_network(proof.original, replace(proof.assumptions, network=proof.claimed_network))
     includes_own = f", which includes the spec's network ({describe_network(own)})" * is_worse
+    if is_worse and proof.recovery and not own.reordering:  # A schedule may overtake older messages.
+        includes_own += " for safety, but not for recovery"
     yield f"network: {describe_network(proof.claimed_network)}{includes_own}"
     if proof.counters is not None and proof.counters.lemma is not None and not proof.claimed_network.duplication:
         yield f"no message is duplicated, which the proof for {_name_counters(proof.counters.rewriting.sets)} needs"

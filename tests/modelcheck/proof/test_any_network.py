@@ -5,8 +5,10 @@ from dataclasses import replace
 import pytest
 
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.as_text import describe_proof
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK, holds_on_any_network
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
+from oneleader.modelcheck.proof.recovery.extend import add_recovery
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.spec.protocol import Protocol
@@ -93,3 +95,25 @@ def test_unsupported_quorums_are_rejected_before_search(size: str) -> None:
     proof = prove(read(text), ProofOptions((4, None), seconds=0.2), RunContext(report=told.append))
     assert not proof.proved
     assert not any("searching for" in line for line in told)
+
+
+@pytest.mark.parametrize(("network", "is_limited"), [("reliable", True), ("reordering", False)])
+def test_recovery_on_a_worse_network_is_not_claimed_for_ordered_messages(network: str, is_limited: bool) -> None:
+    text = f"""protocol overtaking
+process node:
+    is_done: bool = false
+message start_over()
+message finish()
+network: {network}
+on start: send start_over() to self
+action ask: send finish() to self
+on start_over() from sender: wait
+on finish() from sender: is_done := true
+recovers finishes: exists n in node: n.is_done
+"""
+    options = ProofOptions((2,), WEAKEST_NETWORK, search=False)
+    proof = add_recovery(prove(read(text), options), options)
+    assert [recovery.goal for recovery in proof.recovery] == ["finishes"]
+    output = " ".join(" ".join(describe_proof(proof, None, 0.0, ())).split())
+    assert "includes the spec's network" in output
+    assert ("not for recovery" in output) is is_limited
