@@ -93,8 +93,15 @@ def _split_offset(term: logic.Term) -> tuple[logic.Term, int]:
 
 def kinds_with_ballots(terms: Iterable[logic.Term]) -> tuple[str, ...]:
     """Return the process types whose ballots are among `terms`. Subterms are not searched."""
-    names = {term.name for term in terms if term.operator == "apply"}
-    return tuple(sorted({n.partition("/")[2] for n in names if n.startswith((BALLOT, FIRST, OWNER))}))
+    return tuple(sorted({term.name.partition("/")[2] for term in terms if is_ballot_symbol(term)}))
+
+
+def is_ballot_symbol(term: logic.Term) -> bool:
+    """Return whether a term applies one of this module's symbols.
+
+    The flags of a process type named `owner`, such as `owner/up`, have the same prefix but exactly one argument.
+    """
+    return term.operator == "apply" and term.name.startswith((BALLOT, FIRST, OWNER)) and len(term.arguments) != 1
 
 
 def iter_ballot_axioms(kind: str) -> Iterator[logic.Term]:

@@ -24,6 +24,7 @@ from oneleader.modelcheck.proof.encode.values import (
     Members,
     Symbolic,
     as_members,
+    as_sort,
     as_term,
     coerce_to_type,
     encode_equal_values,
@@ -181,7 +182,7 @@ def encode_leadership(setting: Setting, view: View, process: logic.Term) -> tupl
     assert leader is not None
     scope = Scope(setting, view, process, {})
     holds = logic.conjunction((is_up(setting, view, leader.kind, process), encode_condition(leader.condition, scope)))
-    return holds, as_term(encode_expression(leader.token, scope))
+    return holds, as_sort(as_term(encode_expression(leader.token, scope)), logic.NUMBER)
 
 
 def _encode_process(expression: ir.Expression, scope: Scope) -> logic.Term:
@@ -289,7 +290,10 @@ def _encode_by_cases(
     result: logic.Term | None = None
     for v, w in product(left_values, right_values):
         value = logic.arithmetic(expression.operator.value, logic.number(v), logic.number(w))
-        is_this_case = logic.conjunction((logic.equal(left, logic.number(v)), logic.equal(right, logic.number(w))))
+        # A parameter keeps the sort of its argument, which may be a signed number.
+        is_this_case = logic.conjunction(
+            (logic.equal(left, logic.number(v, left.sort)), logic.equal(right, logic.number(w, right.sort)))
+        )
         result = value if result is None else logic.choice(is_this_case, value, result)
     return result
 

@@ -137,7 +137,9 @@ def equal(left: Term, right: Term) -> Term:
         for side, other in ((left, right), (right, left)):
             if side is TRUE or side is FALSE:
                 return other if side is TRUE else negation(other)
-    if left.operator == right.operator and left.operator in ("constant", "number"):
+    if left.operator == right.operator == "number":
+        return truth(left.value == right.value)  # Equal literals of two numeric sorts are different terms.
+    if left.operator == right.operator == "constant":
         return FALSE
     return _intern("=", (left, right), BOOL)
 

@@ -10,6 +10,14 @@ from oneleader.modelcheck.proof.encode.setting import UnprovableError
 PREDECESSOR = f"{NUMBER}/predecessor"
 OTHERS = "number-of-others/"
 """The name prefix of one less than the number of processes of a type. Nothing else is known about that number."""
+MAX_OFFSET = 300
+"""The largest constant that can be added in the total order, where each unit is a nested application."""
+
+
+def check_offset(offset: int) -> None:
+    """Raise UnprovableError if a constant is too large to be added or subtracted in the total order."""
+    if abs(offset) > MAX_OFFSET:
+        raise UnprovableError(f"adding or subtracting more than {MAX_OFFSET}, for any number of processes")
 
 
 def scale_term(base: Term | None, factor: int) -> Term | None:
@@ -56,6 +64,7 @@ def replace_differences(term: Term) -> Term:
         condition, *cases = term.arguments
         shifted = (arithmetic("+" if offset >= 0 else "-", case, number(abs(offset))) for case in cases)
         return choice(condition, *map(replace_differences, shifted))
+    check_offset(offset)
     for _ in range(-offset):
         term = apply(PREDECESSOR, NUMBER, term)
     return arithmetic("+", term, number(max(offset, 0)))

@@ -44,6 +44,7 @@ from oneleader.modelcheck.proof.encode.smtlib import (
     format_comment,
     format_sexpr,
     format_sort,
+    iter_printed_terms,
     largest_literal,
     render_number_symbols,
     render_preamble,
@@ -450,7 +451,6 @@ def _literal_token(setting: Setting) -> logic.Term | None:
 
 class _Summary(NamedTuple):
     size: int
-    largest_literal: int
     kinds_with_ballots: tuple[str, ...]
     kinds_with_majorities: tuple[str, ...]
     number_symbols: tuple[str, ...]
@@ -461,11 +461,15 @@ def _summarize(formula: logic.Term) -> _Summary:
     parts = list(logic.subterms(formula))
     return _Summary(
         len(parts),
-        largest_literal(parts),
         kinds_with_ballots(parts),
         list_kinds_with_majorities(parts),
         list_number_symbols(parts),
     )
+
+
+@lru_cache(maxsize=CACHED_FORMULAS)
+def _find_largest_literal(formula: logic.Term) -> int:
+    return largest_literal(iter_printed_terms(logic.subterms(formula)))
 
 
 def render_declarations(setting: Setting, obligation: Obligation, cache: dict[object, str]) -> str:
@@ -474,7 +478,7 @@ def render_declarations(setting: Setting, obligation: Obligation, cache: dict[ob
     if unit is not None:
         terms += [unit.enabled, unit.fails, *(changed.body for changed in unit.changes.values())]
     summaries = [_summarize(term) for term in terms]
-    literals = max((summary.largest_literal for summary in summaries), default=0) if setting.any_number else 0
+    literals = max(map(_find_largest_literal, terms), default=0) if setting.any_number else 0
     kinds = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_ballots}))
     electorates = tuple(sorted({kind for summary in summaries for kind in summary.kinds_with_majorities}))
     numbers = tuple(sorted({name for summary in summaries for name in summary.number_symbols}))

@@ -15,7 +15,7 @@ from itertools import combinations, pairwise, product
 from operator import neg
 
 from oneleader.modelcheck.proof.encode import logic
-from oneleader.modelcheck.proof.encode.ballots import OWNER
+from oneleader.modelcheck.proof.encode.ballots import OWNER, is_ballot_symbol
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
 from oneleader.modelcheck.proof.encode.numbers import (
     are_comparable,
@@ -247,7 +247,7 @@ class CnfBuilder:
                 if atom is None:
                     owner = (
                         find_ballot_owner(places[0], self._values[rest[0].sort])
-                        if term.name.startswith(OWNER)
+                        if term.name.startswith(OWNER) and is_ballot_symbol(term)
                         else None
                     )
                     inside = (*rest, *(format_offset_term(base, offset) for base, offset in places))

@@ -9,9 +9,20 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 
 from oneleader.modelcheck.proof.encode.ballots import BALLOT, FIRST, OWNER, iter_ballot_axioms
-from oneleader.modelcheck.proof.encode.logic import BOOL, INTEGER, NUMBER, NUMERIC, POSITION, Term, at_most, equal
+from oneleader.modelcheck.proof.encode.logic import (
+    BOOL,
+    INTEGER,
+    NUMBER,
+    NUMERIC,
+    POSITION,
+    Term,
+    at_most,
+    equal,
+    subterms,
+)
 from oneleader.modelcheck.proof.encode.member_majorities import (
     IN_ELECTORATE,
     IN_MAJORITY,
@@ -19,7 +30,12 @@ from oneleader.modelcheck.proof.encode.member_majorities import (
     majority_sort,
 )
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.numbers import PREDECESSOR, compare_without_differences, has_difference
+from oneleader.modelcheck.proof.encode.numbers import (
+    PREDECESSOR,
+    check_offset,
+    compare_without_differences,
+    has_difference,
+)
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, process_sort, set_sort
 from oneleader.spec.protocol import Neighbour
 from oneleader.spec.traversal import contains_node
@@ -28,6 +44,8 @@ from oneleader.spec.types import OptionType, ProcessType, SetType, kind_of
 LINE_WIDTH = 110
 MAX_UNSHARED_CHARS = 100_000
 """The length in characters above which a formula's repeated subexpressions are shared with `let`."""
+MAX_LITERAL = 100_000
+"""The largest literal of the total order, which needs a definition for each smaller number too."""
 
 Text = str | list["Text"]
 """An S-expression."""
@@ -107,14 +125,12 @@ class Printer:
                 return [part.operator, binders, convert(body)]
             case "<=" | "+" | "-" | "*" if part.arguments[0].sort == INTEGER:
                 return [part.operator, *map(convert, part.arguments)]
-            case "<=" | "=" if (
-                self.abstract and part.arguments[0].sort == NUMBER and any(map(has_difference, part.arguments))
-            ):
-                left, right = part.arguments
-                return convert(compare_without_differences(at_most if part.operator == "<=" else equal, left, right))
+            case "<=" | "=" if self.abstract and _compares_difference(part):
+                return convert(_move_differences(part))
             case "<=" if self.abstract:
                 return [f"{part.arguments[0].sort}/at-most", *map(convert, part.arguments)]
             case "+" if self.abstract and part.arguments[1].operator == "number" and part.arguments[1].value > 0:
+                check_offset(part.arguments[1].value)
                 text = convert(part.arguments[0])
                 for _ in range(part.arguments[1].value):
                     text = [f"{part.sort}/successor", text]
@@ -130,6 +146,16 @@ class Printer:
                 raise UnprovableError(f"the negative number {part.value}, for any number of processes")
             return f"{part.sort}/{part.value}"
         return str(part.value) if part.value >= 0 else ["-", str(-part.value)]
+
+
+def _compares_difference(term: Term) -> bool:
+    is_comparison = term.operator in ("<=", "=") and term.arguments[0].sort == NUMBER
+    return is_comparison and any(map(has_difference, term.arguments))
+
+
+def _move_differences(comparison: Term) -> Term:
+    left, right = comparison.arguments
+    return compare_without_differences(at_most if comparison.operator == "<=" else equal, left, right)
 
 
 def share_subexpressions(formula: Text) -> Text:
@@ -272,6 +298,8 @@ def _declare_sorts(setting: Setting) -> Iterator[str]:
 def _declare_numbers(setting: Setting, literals: int) -> Iterator[str]:
     if not setting.any_number:
         return
+    if literals > MAX_LITERAL:
+        raise UnprovableError(f"a number above {MAX_LITERAL:,}, for any number of processes")
     for sort in (NUMBER, POSITION) if setting.has_positions else (NUMBER,):
         order, successor = f"{sort}/at-most", f"{sort}/successor"
         yield f"\n; {sort}s: a total order with a least element and a successor"
@@ -413,6 +441,15 @@ def quorum_kinds(setting: Setting) -> tuple[str, ...]:
 def largest_literal(terms: Iterable[Term]) -> int:
     """Return the largest numeric literal among `terms`, ignoring their subterms and the sort `INTEGER`."""
     return max((term.value for term in terms if term.operator == "number" and term.sort != INTEGER), default=0)
+
+
+def iter_printed_terms(terms: Iterable[Term]) -> Iterator[Term]:
+    """Yield `terms` and what the total order prints in their place, such as `x <= 5` for `x - 2 <= 3`."""
+    for term in terms:
+        yield term
+        if _compares_difference(term):
+            with suppress(UnprovableError):  # The printer reports it, if the formula is ever printed.
+                yield from subterms(_move_differences(term))
 
 
 def _join_operands(operator: str, operands: list[Text], *, empty: str) -> Text:
