@@ -14,8 +14,9 @@ from oneleader.modelcheck.proof.recovery.obligation import GREATEST_TOKEN, Recov
 from oneleader.modelcheck.proof.recovery.schedule import Event, Round, Schedule, Strategy, list_events
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_values
 from oneleader.modelcheck.semantics import handlers, reference
+from oneleader.modelcheck.semantics.evaluate import evaluate
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState, State
-from oneleader.spec.protocol import OnAction
+from oneleader.spec.protocol import OnAction, OnTimeout
 
 MAX_ROUNDS = 12
 MAX_STATES = 5_000
@@ -171,7 +172,7 @@ class ConcreteRounds:
         for actor, sender in steps:
             packet = waiting.pop((round_.name, sender, actor), None) if round_.kind == "deliver" else None
             result = self._handle(round_.event, actor, states[actor], packet)
-            if result is None or result.process is None or not result.taken:
+            if result is None or result.process is None:
                 continue
             states[actor] = result.process
             for sent in result.sent:
@@ -184,7 +185,11 @@ class ConcreteRounds:
     ) -> handlers.EventEffect | None:
         (kind, name), process = event, self.model.names[0][actor]
         if kind == "timeout":
-            return handlers.on_timeout(self.model, process, state, name)
+            # A schedule skips a timeout that no handler accepts. A handler that does nothing still disarms the timer.
+            scope = handlers.HandlerExecution(self.model, process, state).scope
+            guards = (handler.guard for handler, _ in handlers.match_handlers(self.model, process, OnTimeout(name)))
+            is_handled = any(guard is None or evaluate(guard, scope) for guard in guards)
+            return handlers.on_timeout(self.model, process, state, name) if is_handled else None
         if kind == "action":
             return handlers.on_request(self.model, process, state, OnAction(name), ())
         return None if packet is None else handlers.on_packet(self.model, state, packet)

@@ -242,3 +242,21 @@ def test_no_mutant_with_a_dead_end_is_proved(part):
                 proved += 1
                 assert not result.is_violated, str(mutant)
     assert proved
+
+
+@pytest.mark.parametrize("handler", [":\n    if is_ready: is_done := true", " if is_ready: is_done := true"])
+def test_schedules_account_for_a_timeout_that_does_nothing(handler):
+    protocol = api.parse(f"""protocol idle_timeout
+process node:
+    is_ready: bool = false
+    is_done: bool = false
+    timer retry: 1 s
+on start: reset retry
+on timeout retry{handler}
+action toggle: is_ready := not is_ready
+action rearm: reset retry
+recovers all_done: is_done
+""")
+    setting = make_untimed_setting(protocol, 3)
+    claims = build_invariant(setting, ()).claims
+    assert [proof.size for proof in prove_goal(lambda _: (setting, claims), "all_done", [3], SECONDS)] == [3]
