@@ -10,10 +10,12 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import TypeVar
 
+from oneleader.modelcheck.proof.named_counts import inline_counts
 from oneleader.modelcheck.proof.set_sizes import (
     MEMBER_IDENTITY,
     linearize,
     match_majority_of,
+    match_peers,
     read_threshold,
     split_conditional,
 )
@@ -35,6 +37,7 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
 
     Declaring a quorum adds standard properties, which an invariant that never mentions one may not imply.
     """
+    protocol = inline_counts(protocol)
     built_in = {item.name for item in protocol.definitions if item.span == NOWHERE and item.kind is None}
     if _counts_members(protocol):
         return _spell_out(protocol, built_in)
@@ -67,6 +70,7 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
 
 def declare_majorities(protocol: Protocol) -> Protocol:
     """Declare the built-in `quorum` where a protocol spells it out and has no other, and rewrite its tests."""
+    protocol = inline_counts(protocol)
     if _counts_members(protocol):
         return rewrite_majorities(protocol)
     declared = {item.name.partition(":")[0] for item in protocol.definitions if item.span != NOWHERE}
@@ -173,8 +177,8 @@ def _match_threshold(protocol: Protocol, test: ir.Compare, kind: str | None = No
     threshold = read_threshold(protocol, test)
     if threshold is None or not isinstance(everyone := threshold[0].electorate, ir.Everyone):
         return None
-    (members, _, is_negated), margin = threshold
-    set_type = everyone.type
+    (counted, _, is_negated), margin = threshold
+    members, set_type = counted, everyone.type
     if margin == 0:  # A set has at least half of the processes unless the others are a majority.
         members, is_negated = ir.SetOperation(ir.SetOperator.DIFFERENCE, everyone, members, set_type), not is_negated
     elif margin not in (-1, 1, 3):
@@ -182,16 +186,25 @@ def _match_threshold(protocol: Protocol, test: ir.Compare, kind: str | None = No
     name = QUORUM if len(protocol.kinds) == 1 else f"{QUORUM}:{set_type.of.kind}"
     call: ir.Expression = ir.Apply(name, None, (members,), BOOL, test.span)
     member = ir.Local(MEMBER_IDENTITY, "m", set_type.of)
+
+    def add(process: ir.Expression) -> ir.Expression:
+        larger = ir.SetOperation(ir.SetOperator.UNION, counted, ir.SetOf((process,), set_type), set_type)
+        return ir.Apply(name, None, (larger,), BOOL, test.span)
+
+    own = ir.Self(set_type.of)
     if margin == -1:  # The set is a majority with one more process, which is usually the one that counts.
-
-        def add(process: ir.Expression) -> ir.Expression:
-            larger = ir.SetOperation(ir.SetOperator.UNION, members, ir.SetOf((process,), set_type), set_type)
-            return ir.Apply(name, None, (larger,), BOOL, test.span)
-
         call = ir.Quantification(ir.Quantifier.EXISTS, member, everyone, add(member))
         if kind == set_type.of.kind:
-            call = ir.Conditional(ir.Member(ir.Self(set_type.of), members), call, add(ir.Self(set_type.of)), BOOL)
+            call = ir.Conditional(ir.Member(own, counted), call, add(own), BOOL)
+    elif margin == 0 and kind == set_type.of.kind and _counts_peers(protocol, test):
+        # Half of the processes and one more are a majority, which does not follow from the intersection of quorums.
+        is_short = ir.Logical(ir.Connective.AND, ir.Not(ir.Member(own, counted)), ir.Not(add(own)))
+        call = ir.Logical(ir.Connective.OR, call, is_short)
     elif margin == 3:  # The set is still a majority without one of its members.
         rest = ir.SetOperation(ir.SetOperator.DIFFERENCE, members, ir.SetOf((member,), set_type), set_type)
         call = ir.Quantification(ir.Quantifier.EXISTS, member, members, ir.Apply(name, None, (rest,), BOOL, test.span))
     return ir.Not(call) if is_negated else call
+
+
+def _counts_peers(protocol: Protocol, test: ir.Compare) -> bool:
+    return any(match_peers(size.set) for size in find_nodes(inline_definitions(test, protocol), ir.Size))

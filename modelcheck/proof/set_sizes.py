@@ -39,6 +39,7 @@ def read_threshold(protocol: Protocol, test: ir.Compare) -> tuple[MajorityTest, 
     form = linearize(protocol, difference)
     if form is None:
         return None
+    _expand_complements(form)
     # The test is now `form >= 0`.
     constant = form.pop(None, 0) - (test.comparison in (ir.Comparison.LESS, ir.Comparison.GREATER))
     sets = sorted((members for members in form if members is not None), key=lambda members: abs(form[members]))
@@ -52,6 +53,15 @@ def read_threshold(protocol: Protocol, test: ir.Compare) -> tuple[MajorityTest, 
     if is_negated:
         factor, constant = -factor, -constant - 1
     return MajorityTest(counted, electorate, is_negated), -(constant // factor)
+
+
+def _expand_complements(form: LinearForm) -> None:
+    """Replace `size(node - s)` with `size(node) - size(s)` if the form also counts `s`."""
+    for rest in list(form):
+        match rest:
+            case ir.SetOperation(ir.SetOperator.DIFFERENCE, ir.Everyone() as everyone, counted) if counted in form:
+                factor = form.pop(rest)
+                form.update({everyone: factor, counted: -factor})
 
 
 def match_majority_of(protocol: Protocol, test: ir.Compare) -> MajorityTest | None:
@@ -123,12 +133,25 @@ def _has_at_least(members: ir.Expression, set_type: SetType, number: int) -> ir.
     return ir.Quantification(ir.Quantifier.EXISTS, member, members, _has_at_least(rest, set_type, number - 1))
 
 
+def match_peers(members: ir.Expression) -> SetType | None:
+    """Match `node - {self}` or `{n in node if n != self}`, and return its type."""
+    if isinstance(members, ir.SetOperation) and members.operator is ir.SetOperator.DIFFERENCE:
+        is_self = isinstance(members.right, ir.SetOf) and [*map(type, members.right.elements)] == [ir.Self]
+        return members.left.type if is_self and isinstance(members.left, ir.Everyone) else None
+    if isinstance(members, ir.Comprehension) and isinstance(members.domain, ir.Everyone):
+        test, sides = members.condition, {members.variable, ir.Self(members.domain.type.of)}
+        if isinstance(test, ir.Compare) and test.comparison is ir.Comparison.DIFFERENT:
+            return members.domain.type if {test.left, test.right} == sides else None
+    return None
+
+
 def linearize(protocol: Protocol, number: ir.Expression) -> LinearForm | None:
     """Express a number as a constant plus multiples of set sizes, or return None if it has another form."""
     if isinstance(number, ir.Apply):
         return linearize(protocol, inline_definitions(number, protocol))
     if isinstance(number, ir.Size):
-        return LinearForm({number.set: 1})
+        everyone = match_peers(inline_definitions(number.set, protocol))
+        return LinearForm({number.set: 1} if everyone is None else {ir.Everyone(everyone): 1, None: -1})
     if isinstance(number, ir.Constant) and type(number.value) is int:
         return LinearForm({None: number.value})
     if not isinstance(number, ir.Arithmetic):

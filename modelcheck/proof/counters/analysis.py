@@ -8,6 +8,8 @@ from dataclasses import replace
 from itertools import pairwise, takewhile
 
 from oneleader.modelcheck.proof.counters.countdowns import Countdown, match_countdown, match_decrement
+from oneleader.modelcheck.proof.named_counts import inline_counts
+from oneleader.modelcheck.proof.set_sizes import match_peers
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
@@ -64,7 +66,7 @@ class VoteCounter:
 
 def find_counters(protocol: Protocol) -> tuple[VoteCounter, ...]:
     """Return the variables that count down from a number of processes, or that are compared with it."""
-    expressions = [*_list_expressions(protocol), *([protocol.leader.condition] if protocol.leader else [])]
+    expressions = _list_expressions(inline_counts(protocol)) + ([protocol.leader.condition] if protocol.leader else [])
     tests = (test for item in expressions for test in walk_expression(inline_definitions(item, protocol)))
     compared = filter(None, (_match_test(protocol, test) for test in tests))
     return tuple({(item.kind, item.variable): item for item in (*compared, *_iter_countdowns(protocol))}.values())
@@ -123,6 +125,8 @@ def _iter_variable_operands(number: ir.Expression) -> Iterator[ir.Expression]:
     if isinstance(number, ir.Arithmetic):
         yield from _iter_variable_operands(number.left)
         yield from _iter_variable_operands(number.right)
+    elif isinstance(number, ir.Size) and (peers := match_peers(number.set)):
+        yield replace(number, set=ir.Everyone(peers))
     elif not isinstance(number, ir.Constant):
         yield number
 

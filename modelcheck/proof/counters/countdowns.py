@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from oneleader.modelcheck.proof.set_sizes import match_peers
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
 
@@ -52,10 +53,8 @@ def match_start(value: ir.Expression) -> tuple[str, int] | None:
     """Match `size(voters)` plus or minus a constant, and return the process type and the constant."""
     if isinstance(value, ir.Size) and isinstance(value.set, ir.Everyone):
         return value.set.type.of.kind, 0
-    if isinstance(value, ir.Size) and isinstance(others := value.set, ir.SetOperation):
-        is_self = isinstance(others.right, ir.SetOf) and [*map(type, others.right.elements)] == [ir.Self]
-        if is_self and others.operator is ir.SetOperator.DIFFERENCE and isinstance(others.left, ir.Everyone):
-            return others.left.type.of.kind, -1
+    if isinstance(value, ir.Size) and (peers := match_peers(value.set)):
+        return peers.of.kind, -1
     if isinstance(value, ir.Arithmetic) and value.operator in (ir.Operator.PLUS, ir.Operator.MINUS):
         start, number = match_start(value.left), get_number(value.right)
         if start is not None and number is not None:

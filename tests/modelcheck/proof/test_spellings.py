@@ -73,6 +73,8 @@ def assert_equivalent(protocol, rewritten):
         "size(node) < size(s) * 2",
         "size(s) + size(s) >= size(node) + 1",
         "size(s) > size(node) - size(s)",
+        "size(s) > size(node - s)",
+        "size(s) <= size(node - s)",
         "2 * size(s) <= size(node)",
         "2 * size(s) >= size(node)",
         "4 * size(s) > 2 * size(node) + 1",
@@ -129,7 +131,41 @@ def test_own_vote_is_added_with_the_same_value():
     assert api.check(protocol).exit_status == 0
 
 
+@pytest.mark.parametrize("peers", ["node - {self}", "{n in node if self != n}", "peers()"])
+@pytest.mark.parametrize("template", ["2 * size(s) > size({})", "2 * size(s) < size({})", "2 * size(s) > size({}) + 1"])
+def test_count_of_peers_is_restated_with_the_same_value(peers, template):
+    text = "protocol p\nprocess node:\n    s: set of node = {}\ninput add(n: node): s := s + {n}\n"
+    text += f"define peers(): node - {{self}}\ndefine wins(): {template.format(peers)}\n"
+    restated = show(declare_majorities(api.parse(text)).definition("wins").body)
+    assert "size" not in restated
+    protocol = api.parse(f"{text}safety same: ({restated}) == wins()\ncheck small: 1, 2, 3, 4 nodes\n")
+    assert api.check(protocol).exit_status == 0
+
+
+@pytest.mark.parametrize(
+    ("between", "is_inlined"),
+    [
+        ("term := term + 1", True),
+        ("votes := {}", False),
+        ("forget()", False),
+        ("if term > 1:\n        votes := {}", False),
+    ],
+)
+def test_named_count_is_inlined_only_while_its_value_is_unchanged(between, is_inlined):
+    test = f"let count = size(votes)\n    let total = size(node)\n    {between}\n    if 2 * count > total:"
+    protocol = api.parse(ELECTION.replace("if quorum(votes):", test) + "procedure forget(): votes := {}\n")
+    assert contains_node(declare_majorities(protocol).handlers, ir.Size) != is_inlined
+
+
+def test_named_count_is_not_inlined_after_a_change_in_the_same_branch():
+    test = "let count = size(votes)\n    if t > 0:\n        votes := {}\n        if 2 * count > size(node):\n    "
+    protocol = api.parse(ELECTION.replace("if quorum(votes):\n", test))
+    assert declare_majorities(protocol).handlers == protocol.handlers
+
+
 OWN_VOTE = {
+    "left out of the peers": ("votes := {self}", "votes := {}", "2 * size(votes) > size(node - {self})"),
+    "counted by name": ("    if quorum", "    let count = size(votes)\n    if quorum", "2 * count > size(node)"),
     "added to the others": ("votes := {self}", "votes := {}", "2 * (size(votes) + 1) > size(node)"),
     "added if it was cast": (
         "",

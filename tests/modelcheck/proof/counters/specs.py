@@ -63,6 +63,10 @@ WITHOUT_OWN_VOTE = edit(
     ("procedure", "define is_majority(n: nat): n + n > size(node)\nprocedure"),
 )
 EXACT_MAJORITY = edit(ONE_REQUEST, ("2 * votes > size(node)", "2 * votes in {size(node) + 1, size(node) + 2}"))
+NAMED_PEERS = edit(
+    ONE_REQUEST,
+    ("    if 2 * votes > size(node):", "    let peers = size(node - {self})\n    if 2 * votes > peers + 1:"),
+)
 SMALL_RANGE = edit(ONE_REQUEST, ("votes: nat", "votes: int 0..5"), (", votes <= 3", ""))
 PRE_VOTE = edit(
     ONE_REQUEST,

@@ -23,7 +23,17 @@ def list_rewritten(result):
 
 
 @pytest.mark.parametrize(
-    "name", ["ONE_VOTE", "WITHOUT_OWN_VOTE", "REMEMBERED", "EXACT_MAJORITY", "EARLY_RESET", "COUNTDOWN", "PENDING"]
+    "name",
+    [
+        "ONE_VOTE",
+        "WITHOUT_OWN_VOTE",
+        "REMEMBERED",
+        "EXACT_MAJORITY",
+        "EARLY_RESET",
+        "NAMED_PEERS",
+        "COUNTDOWN",
+        "PENDING",
+    ],
 )
 def test_a_counter_is_proved_for_any_number_of_nodes(name):
     result = prove(getattr(specs, name))
