@@ -7,7 +7,7 @@ from dataclasses import replace
 from oneleader.modelcheck.proof.encode.setting import Setting
 from oneleader.modelcheck.proof.scope import Assumptions
 from oneleader.modelcheck.semantics.timed import group_by_excluded_faults
-from oneleader.spec.protocol import FaultKind, MessageQuantification, Network, Protocol
+from oneleader.spec.protocol import FaultKind, MessageQuantification, Network, PropertyKind, Protocol
 from oneleader.spec.traversal import walk_nodes
 
 WEAKEST_NETWORK = Network(loss=True, duplication=True, reordering=True)
@@ -38,7 +38,8 @@ def holds_on_any_network(protocol: Protocol, assumptions: Assumptions) -> bool:
     A network that can deliver any message again at any time allows every behaviour of the processes that another
     network allows. The argument does not cover properties about messages in flight or bounds on message delay.
     """
-    mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(protocol.properties))
+    claims = tuple(claim for claim in protocol.properties if claim.kind is not PropertyKind.REACHABLE)  # Never proved.
+    mentions_messages = any(isinstance(part, MessageQuantification) for part in walk_nodes(claims))
     groups = group_by_excluded_faults(protocol, assumptions.faults)
     # Later groups of properties inherit the network of the first. That costs nothing if they are about time, because
     # only the search on this network compares clocks.

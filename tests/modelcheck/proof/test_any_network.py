@@ -67,7 +67,8 @@ def proved(text: str) -> Proof:
 
 
 def test_message_property_makes_proof_network_specific() -> None:
-    for text, holds in ((ELECTION, True), (ELECTION + SPEAKS_OF_MESSAGES, False)):
+    sanity_check = "\nreachable someone_votes: exists vote(t) from n to o: true\n"
+    for text, holds in ((ELECTION, True), (ELECTION + sanity_check, True), (ELECTION + SPEAKS_OF_MESSAGES, False)):
         protocol = read(text)
         assert holds_on_any_network(protocol, resolve_assumptions(protocol)) == holds
 
