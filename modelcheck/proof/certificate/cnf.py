@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cache
 from itertools import product
-from math import prod
+from math import comb, inf, prod
 
 from oneleader.modelcheck.proof.encode.expressions import expand_finite_quantifiers
 from oneleader.modelcheck.proof.encode.instantiation import Numbers, collect_ground_numbers, instantiate_numbers
@@ -26,12 +26,30 @@ from oneleader.modelcheck.proof.encode.propositional import Clause, CnfBuilder, 
 from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 
+TOO_LARGE = "the propositional encoding would be too large"
 
-def obligation_to_cnf(setting: Setting, obligation: Obligation) -> tuple[tuple[Clause, ...], tuple[str, ...]]:
+
+class _LimitedCnfBuilder(CnfBuilder):
+    """A builder that counts the congruence axioms before it adds them, because their number grows quadratically."""
+
+    def __init__(self, setting: Setting, max_congruences: float) -> None:
+        super().__init__(setting)
+        self._max_congruences = max_congruences
+
+    def close(self) -> None:
+        if sum(comb(len(uses), 2) for uses in self._applications.values()) > self._max_congruences:
+            raise UnprovableError(TOO_LARGE)
+        super().close()
+
+
+def obligation_to_cnf(
+    setting: Setting, obligation: Obligation, max_congruences: float = inf
+) -> tuple[tuple[Clause, ...], tuple[str, ...]]:
     """Return clauses that are unsatisfiable only if the obligation holds, and a legend of their variables.
 
     Raises UnprovableError for formulas that have no propositional encoding, such as sums of unknowns. Products with
-    unknowns are also rejected, because they need too many clauses for the simple checker.
+    unknowns are also rejected, because they need too many clauses for the simple checker, and so is an encoding
+    that needs more than `max_congruences` congruence axioms.
     """
     unit = obligation.unit
     changes = unit.changes.items() if unit is not None else ()
@@ -41,7 +59,7 @@ def obligation_to_cnf(setting: Setting, obligation: Obligation) -> tuple[tuple[C
     if any(is_product(part) for formula in formulas for part in subterms(formula, seen)):
         raise UnprovableError("a product of numbers")
     if setting.carries_sets:
-        clauses = CnfBuilder(setting)
+        clauses = _LimitedCnfBuilder(setting, max_congruences)
         for parts in instantiate_obligation(setting, obligation):
             for formula in parts:
                 clauses.require(formula)
@@ -64,7 +82,7 @@ def obligation_to_cnf(setting: Setting, obligation: Obligation) -> tuple[tuple[C
     numbers = _collect_numbers(setting, [negated_goal, *guards, *after])
     # Instantiate the goal again, now also with the numbers of the step and its own Skolem constants.
     negated_goal = instantiate_numbers(goal_formula, numbers, _make_skolem_factory("some"), False)
-    clauses = CnfBuilder(setting)
+    clauses = _LimitedCnfBuilder(setting, max_congruences)
     clauses.require(negated_goal)
     for index, formula in enumerate(guards):
         clauses.require(instantiate_numbers(formula, numbers, _make_skolem_factory(f"step.{index}"), True))

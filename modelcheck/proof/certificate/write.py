@@ -29,7 +29,7 @@ from typing import Any, NamedTuple
 from oneleader.build_id import describe_build
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.base.system_files import has_user_files
-from oneleader.modelcheck.proof.certificate.cnf import estimate_size, obligation_to_cnf
+from oneleader.modelcheck.proof.certificate.cnf import TOO_LARGE, estimate_size, obligation_to_cnf
 from oneleader.modelcheck.proof.certificate.drup import write_dimacs, write_drup
 from oneleader.modelcheck.proof.certificate.refutations import refute
 from oneleader.modelcheck.proof.encode.obligations import Obligation, Uses
@@ -60,6 +60,10 @@ COUNTERS = "counters/"
 MAX_REFUTED_TERMS = 30_000
 """The estimated size above which a goal gets no DRUP refutation, which would take many seconds. The largest goal of
 `production` with five nodes has about half that size.
+"""
+MAX_REFUTED_CONGRUENCES = 20_000
+"""The same limit for the pairs of applications of one function, which dominate if messages have several numbers. The
+largest goal of `priority` with five nodes has about 8,000.
 """
 
 
@@ -338,9 +342,9 @@ def _refute_goal(
 ) -> tuple[str, bytes, bytes] | str:
     """Return a goal's CNF hash, its CNF (if requested) and its refutation, or the reason why it has none."""
     if estimate_size(setting, obligation) > MAX_REFUTED_TERMS:
-        return "the propositional encoding would be too large"
+        return TOO_LARGE
     try:
-        clauses, meaning = obligation_to_cnf(setting, obligation)
+        clauses, meaning = obligation_to_cnf(setting, obligation, MAX_REFUTED_CONGRUENCES)
     except UnprovableError as problem:
         return problem.reason
     steps = refute(clauses)

@@ -120,8 +120,9 @@ def test_refute_needs_pysat_but_checking_does_not(monkeypatch: pytest.MonkeyPatc
     check_refutation([(1,), (-1,)], [ProofStep(())])
 
 
-def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch):
-    monkeypatch.setattr(write, "MAX_REFUTED_TERMS", 0)
+@pytest.mark.parametrize("limit", ["MAX_REFUTED_TERMS", "MAX_REFUTED_CONGRUENCES"])
+def test_goal_that_is_too_large_is_left_out_and_the_certificate_still_holds(tmp_path, monkeypatch, limit):
+    monkeypatch.setattr(write, limit, 0)
     proof = api.prove(api.parse(SPEC), sizes=[2], recovery_seconds=0.001).proof
     write.save_certificate(proof, tmp_path / "proof", "0.0", DEFAULT_RUN)
     (size,) = read_manifest(tmp_path / "proof").manifest.sizes
