@@ -120,7 +120,7 @@ Store = Annotated[str, Option("Set the time that a disk write takes.", metavar="
 Given = Annotated[
     tuple[str, ...],
     Option(
-        "Set a `given` constant for each node, for example priority=3,1,1 (repeatable).",
+        "Set a `given` constant for each node, for example priority=3,1,1,2,2 (repeatable).",
         metavar="NAME=VALUES",
         shown="consecutive values",
     ),

@@ -23,7 +23,7 @@ from oneleader.tools.compare.number_format import (
     format_time,
     join_words,
 )
-from oneleader.tools.compare.result import PROVED, Comparison, SizeResult
+from oneleader.tools.compare.result import PROVED, Comparison, ProofStatus, SizeResult
 from oneleader.tools.compare.tolerance import SURVIVED
 from oneleader.tools.compare.trials import Elections
 from oneleader.tools.compare.zones import Layout, Placement, Zone
@@ -196,10 +196,14 @@ def _list_notes(comparison: Comparison) -> Iterator[str]:
         yield f"A connected majority can always {goal} (proved for 2 or more nodes)."
     yield from describe_constants(comparison)
     sizes = comparison.of_sizes
+    if any(size.quorum is None for size in sizes):
+        yield "The quorum and the write latency are shown only if the spec uses one `quorum(...)` for all nodes."
     reasons = {result.reason for size in sizes for result in size.tolerance.unknown}
     reasons |= {size.explored.reason for size in sizes if describe_safety(size) == "unknown"}
     if reasons:
-        yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try --time, --memory or other --bounds."
+        could_prove = any(describe_safety(size) == "unknown" and size.proof == ProofStatus() for size in sizes)
+        options = f"{'--prove, ' if could_prove else ''}--time, --memory or other --bounds"
+        yield f"Some results are unknown: {'; '.join(sorted(reasons)[:3])}. Try {options}."
     yield "Use --verbose for partitions, message counts and confidence intervals."
 
 

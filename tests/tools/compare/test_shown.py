@@ -16,6 +16,7 @@ from jsonschema import Draft202012Validator
 from rich.console import Console
 
 from oneleader.modelcheck.fault_tolerance.scenarios import Answer
+from oneleader.modelcheck.search.verdict import Answer as Verdict
 from oneleader.tools.compare.as_csv import comparison_to_csv
 from oneleader.tools.compare.as_json import comparison_to_json
 from oneleader.tools.compare.as_table import render_table
@@ -27,7 +28,8 @@ from oneleader.tools.compare.number_format import (
     format_time,
     partition,
 )
-from oneleader.tools.compare.result import Comparison
+from oneleader.tools.compare.result import NOT_PROVED, Comparison, ProofStatus
+from oneleader.tools.compare.summary import format_conclusion
 from oneleader.tools.tune.estimates import Estimate
 from tests.paths import ROOT
 from tests.tools.compare.made import LOCKS, RAFT, comparison, of_size, tolerance
@@ -174,3 +176,15 @@ def test_figure_is_deterministic() -> None:
 
     assert render_figure(usual(), "svg") == render_figure(usual(), "svg")
     assert render_figure(usual(), "png") == render_figure(usual(), "png")
+
+
+def test_summary_explains_a_missing_quorum() -> None:
+    assert "`quorum(...)`" in " ".join(format_conclusion(bare(), 100))
+    assert "`quorum(...)`" not in " ".join(format_conclusion(usual(), 100))
+
+
+@pytest.mark.parametrize(("proof", "is_suggested"), [(ProofStatus(), True), (ProofStatus(NOT_PROVED, "why"), False)])
+def test_unknown_safety_suggests_a_proof_unless_one_has_failed(proof: ProofStatus, is_suggested: bool) -> None:
+    size = usual().of_sizes[0]
+    unknown = replace(size, explored=replace(size.explored, answer=Verdict.UNKNOWN), proof=proof)
+    assert ("--prove" in " ".join(format_conclusion(comparison(unknown), 100))) == is_suggested
