@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 
-from oneleader.spec.protocol import Clocks
+from oneleader.spec.clock_limits import true_duration
+from oneleader.spec.protocol import Clocks, Fault, FaultKind, Protocol
 from oneleader.spec.show import show_duration
 
 
@@ -26,6 +28,26 @@ def describe_timing(clocks: Clocks, *, drifts: bool) -> Iterator[str]:
     limits.append(f"a message takes {_format_limit((clocks.delay or 0) * tick, timing.delay)}")
     yield "; ".join(limits)
     yield _describe_timers(clocks)
+
+
+def suggest_smaller_tick(protocol: Protocol, faults: Iterable[Fault]) -> Iterator[str]:
+    """Yield advice for a violation if rounding to whole ticks has widened the range of a timer."""
+    if (clocks := protocol.clocks) is None:
+        return
+    timing, drifts = clocks.timing, [fault for fault in faults if fault.kind is FaultKind.DRIFT]
+    unrounded = {
+        (kind.name, timer.name): true_duration(
+            timer, replace(timing, tick=1), any(fault.happens_to(kind.name) for fault in drifts)
+        )
+        for kind in protocol.kinds
+        for timer in kind.timers
+    }
+    if any(
+        (clock.shortest * timing.tick, clock.longest * timing.tick) != unrounded[clock.kind, clock.timer]
+        for clock in clocks.timers
+        if clock.timer not in timing.free
+    ):
+        yield "The timers' ranges are rounded outward to whole ticks. A smaller `tick` may remove the violation."
 
 
 def _describe_timers(clocks: Clocks) -> str:

@@ -29,8 +29,9 @@ from oneleader.modelcheck.render.layout import count, format_heading, format_sec
 from oneleader.modelcheck.render.report import describe_faults, describe_network, time_to_json
 from oneleader.modelcheck.render.violation import format_violation
 from oneleader.modelcheck.semantics.properties import FAILURE
-from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, PropertyKind, Protocol, Row, Size
+from oneleader.spec.protocol import LIVENESS_KINDS, Compare, Everyone, OnInput, PropertyKind, Protocol, Row, Size
 from oneleader.spec.render import sanitize_line
+from oneleader.spec.time_assumptions import suggest_smaller_tick
 from oneleader.spec.traversal import walk_nodes
 from oneleader.spec.types import NAT
 
@@ -69,6 +70,9 @@ def describe_proof(
     yield from format_section("Warning", (warning.strip() for warning in warnings))
     if not has_proof:
         yield from format_section("Quorums", (f"{size.description}: {size.refused}" for size in proof.sizes))
+        if failure is not None and failure.trace is not None:
+            model = failure.trace.model
+            yield from format_section("Next step", suggest_smaller_tick(model.protocol, model.faults))
     else:
         yield from format_section("Method", _describe_method(proof, seconds, verbose))
         yield from format_section("Problem", _list_problems(proof, None if is_violated else failure))
@@ -192,9 +196,13 @@ def _explain_recovery_gap(proof: Proof, gap: RecoveryGap) -> str:
         case RecoveryGap.OUT_OF_TIME:
             return "because the recovery proof ran out of time; allow more with --recovery-time"
         case RecoveryGap.NO_SCHEDULE:
+            handlers = proof.original.handlers
+            has_unused_steps = any(isinstance(handler.event, OnInput) or handler.choices for handler in handlers)
+            limit = " (a recovery proof cannot use an `input` or a `choose`)" if has_unused_steps else ""
             return (
-                "because no schedule of timeouts, actions and deliveries was proved to elect one from every state; "
-                "to look for a dead end, run `oneleader check` with a `recovers NAME with a quorum` property"
+                "because no schedule of timeouts, actions and deliveries was proved to elect one from every state"
+                f"{limit}; to look for a dead end, run `oneleader check` with a `recovers NAME with a quorum` "
+                "property, and raise the bounds if it holds, because a dead end may take several elections to reach"
             )
         case _:
             assert_never(gap)

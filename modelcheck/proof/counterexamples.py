@@ -30,12 +30,16 @@ from oneleader.modelcheck.search.verdict import Answer, Result, Verdict
 from oneleader.modelcheck.traces.trace import Trace
 from oneleader.spec.diagnostics import SpecError
 from oneleader.spec.immutable import immutable
-from oneleader.spec.protocol import LIVENESS_KINDS, Check, Protocol, Row
+from oneleader.spec.intervals import initial_interval
+from oneleader.spec.protocol import LIVENESS_KINDS, Bound, Check, Protocol, Row
+from oneleader.spec.types import is_nat
 
 PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
 SHALLOW_SEARCH_STATES = 100_000
 """The limit of the search with one more process before inference. It takes less time than its compilation."""
+DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM, DERIVED_CHECK_SECONDS = 3, 2, 10.0
+"""The number of processes in the check for a spec that has none, how far its numbers may rise, and its time limit."""
 UNSUPPORTED_SECONDS = 10.0
 """The time spent looking for a counterexample when the only obstacle is something that the prover does not support."""
 MIN_CTI_SECONDS = 3.0
@@ -149,10 +153,26 @@ def list_larger_checks(protocol: Protocol, requested: Sequence[int | None]) -> l
 
 
 def list_shallow_checks(protocol: Protocol, requested: Sequence[int | None]) -> list[Check]:
-    """Return the first of `list_larger_checks`, unless one of the spec's own checks has as many processes."""
+    """Return the first of `list_larger_checks`, unless one of the spec's own checks has as many processes.
+
+    A spec without checks gets a derived one.
+    """
+    if not protocol.checks:
+        return [derive_check(protocol, min(DERIVED_CHECK_SIZE, max(size or MAX_SIZE for size in requested)))]
     checked = {sizes for check in protocol.checks for row in check.rows for sizes in row.sizes}
     first = list_larger_checks(protocol, requested)[:1]
     return [check for check in first if not checked.issuperset(row.sizes[0] for row in check.rows)]
+
+
+def derive_check(protocol: Protocol, size: int) -> Check:
+    """Return a check with `size` processes of each type, in which every `nat` stays close to its initial value."""
+    bounds = tuple(
+        Bound(kind.name, variable.name, initial_interval(variable)[1] + DERIVED_CHECK_HEADROOM)
+        for kind in protocol.kinds
+        for variable in kind.variables
+        if is_nat(variable.type)
+    )
+    return Check("derived", (Row(((size,) * len(protocol.kinds),), bounds, None),))
 
 
 def enlarge_check(protocol: Protocol, check: Check) -> Check:
@@ -187,6 +207,15 @@ def warn_about_other_sizes(verdicts: Sequence[Verdict]) -> tuple[str, ...]:
     """Return a warning about the first violation in checks whose sizes were not requested."""
     reason = next((verdict.reason for verdict in verdicts if _is_refuted(verdict)), None)
     return () if reason is None else (f"with a cluster size that was not requested, {format_violation(reason)}",)
+
+
+def warn_about_compiler() -> tuple[str, ...]:
+    """Return a warning for an undecided proof if no C compiler works, because most counterexamples then go unseen."""
+    from oneleader.modelcheck.search.no_compiler import diagnose_compiler
+
+    problem = diagnose_compiler()
+    slower = "the spec may have a bug that was missed, because the searches used the slower Python engine"
+    return () if problem is None else (f"{slower}: {problem}",)
 
 
 def _is_refuted(verdict: Verdict) -> bool:

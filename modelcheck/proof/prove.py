@@ -116,7 +116,7 @@ def _run_other_checks(task: ProofTask, run: RunContext) -> Conclusion | Reason:
 
 
 def _search_for_shallow_bug(task: ProofTask, run: RunContext) -> Conclusion | Reason:
-    """Look for a bug that needs one more node than the checks have. Inference would fail on it only after minutes."""
+    """Look for a bug that the spec's checks, if any, are too small for. Inference fails on it only after minutes."""
     checks = _list_shallow_checks(task)
     return _refute(replace(task, verdicts=[]), task.original, checks, run, counterexamples.SHALLOW_SEARCH_STATES)
 
@@ -180,6 +180,12 @@ def _after_half_the_search_time(task: ProofTask) -> float:
     return time.monotonic() + task.options.search_seconds / 2
 
 
+def _after_the_shallow_search(task: ProofTask) -> float:
+    # Nobody has chosen the bounds of a derived check, which may have hundreds of values of `given` constants.
+    limit = math.inf if task.original.checks else time.monotonic() + counterexamples.DERIVED_CHECK_SECONDS
+    return min(limit, _after_half_the_search_time(task))
+
+
 STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
     Strategy(
         "model-checking the spec first",
@@ -204,10 +210,10 @@ STRATEGIES: tuple[Strategy[ProofTask, Conclusion], ...] = (
         applies=lambda task: task.liveness_failure is not None,
     ),
     Strategy(
-        "looking for a shallow bug with one more process",
+        "looking for a shallow bug",
         _search_for_shallow_bug,
         applies=lambda task: task.options.search and task.stored_proof is None and bool(_list_shallow_checks(task)),
-        deadline=_after_half_the_search_time,
+        deadline=_after_the_shallow_search,
     ),
     Strategy("proving the safety properties", _prove_by_induction),
 )

@@ -42,6 +42,7 @@ from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import FAILURE
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import LIVENESS_KINDS, PropertyKind, Protocol
+from oneleader.spec.time_assumptions import suggest_smaller_tick
 
 SAFETY, LIVENESS, SANITY = GROUPS = ("safety", "liveness", "sanity")
 CELLS = {
@@ -358,6 +359,8 @@ def _suggest_next_steps(exploration: Exploration) -> Iterator[str]:
         if isinstance(result, LeadsToResult) and result.is_violated and not str(result.fairness):
             example = "`fairness: eventually calm, weak delivery, weak timeout`"
             yield f"The spec has no fairness assumption, so a run may stop at any time. Add one, such as {example}."
+    if exploration.answer is Answer.VIOLATED and exploration.trace is not None:
+        yield from suggest_smaller_tick(exploration.model.protocol, exploration.model.faults)
     if exploration.answer is not Answer.UNKNOWN:
         return
     if outcome is None:

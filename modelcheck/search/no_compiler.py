@@ -14,6 +14,7 @@ from oneleader.modelcheck.liveness.check import liveness_properties
 from oneleader.modelcheck.native.build import (
     CompilationError,
     CompilerNotFoundError,
+    build,
     find_compilers,
     get_requested_compiler,
 )
@@ -27,6 +28,22 @@ MAX_STATES_FOR_LIVENESS = 1_000
 
 def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
     """Explain why the Python engine is used, what it leaves out, and how to get the native engine."""
+    return (
+        f"using the slower Python engine: {problem}. By default it skips sizes once it has explored {MAX_STATES:,} "
+        f"states in all, and liveness properties above {MAX_STATES_FOR_LIVENESS:,} states; {_suggest_fix(problem)}"
+    )
+
+
+def diagnose_compiler() -> str | None:
+    """Return why C code cannot be compiled and how to fix that, or None if it can."""
+    try:
+        build("int probe;")
+    except (CompilerNotFoundError, CompilationError) as problem:
+        return f"{problem}; {_suggest_fix(problem)}"
+    return None
+
+
+def _suggest_fix(problem: CompilerNotFoundError | CompilationError) -> str:
     fix = f"install gcc or clang, or ziglang: {format_install_command('compiler')}"
     if isinstance(problem, CompilationError) and problem.is_disk_full:
         fix = "free some disk space, or set ONELEADER_CACHE to a directory on another disk"
@@ -34,10 +51,7 @@ def describe_fallback(problem: CompilerNotFoundError | CompilationError) -> str:
         fix = f"set {requested[0]} to a working C compiler, or unset it and {fix}"
     elif isinstance(problem, CompilationError):
         fix = f"set CC to a working C compiler, or {fix}"
-    return (
-        f"using the slower Python engine: {problem}. By default it skips sizes once it has explored {MAX_STATES:,} "
-        f"states in all, and liveness properties above {MAX_STATES_FOR_LIVENESS:,} states; {fix}"
-    )
+    return fix
 
 
 def count_python_states(explorations: Iterable[Exploration]) -> int:

@@ -251,6 +251,7 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
     warnings = counterexamples.warn_about_dead_code(task.verdicts) if is_any_proved else ()
     if failure is None or not failure.is_real:
         warnings += counterexamples.warn_about_other_sizes(task.verdicts)
+        warnings += () if proof.proved else counterexamples.warn_about_compiler()
     result = ProofResult(proof, failure, time.monotonic() - began, warnings)
     given = {claim.name for claim in extended.properties} - {claim.name for claim in protocol.properties}
     if result.counterexample and result.counterexample.violated_property in given:
