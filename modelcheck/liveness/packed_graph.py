@@ -313,7 +313,7 @@ class Graph:
         code = run_cancellable(call, cancel, self.context, self.compiled.explorer.optimizer, report)
         status = Status.from_native(code, self.context)
         if self.compiled.core.search_too_large():
-            raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
+            raise NumberOverflowError("a computation in this spec overflows 64 bits")
         if status is not Status.EXHAUSTED:
             raise SearchStoppedError(status)
 

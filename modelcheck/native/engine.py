@@ -208,7 +208,7 @@ class NativeSearch:
         report = None if watch is None else lambda: watch(self.progress())
         code = run_cancellable(call, self.cancel, self._run, self.explorer.optimizer, report, every)
         if self.explorer.core.search_too_large():
-            raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
+            raise NumberOverflowError("a computation in this spec overflows 64 bits")
         return self._outcome(Status.from_native(code, self._run))
 
     def cancel(self) -> None:

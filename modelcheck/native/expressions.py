@@ -50,6 +50,7 @@ def emit_expression(part: ir.Expression, context: Context) -> str:
     def to_c(operand: ir.Expression) -> str:
         return emit_expression(operand, context)
 
+    assert not isinstance(part.type, MapType), "C would use the address of the map"
     match part:
         case ir.Constant():
             return emit_constant(part.value, part.type)
@@ -78,6 +79,9 @@ def emit_expression(part: ir.Expression, context: Context) -> str:
             return _emit_compare(part, context)
         case ir.Arithmetic():
             return _emit_arithmetic(part, context)
+        case ir.OneOf() if isinstance(part.value.type, MapType):
+            tests = (ir.Compare(ir.Comparison.EQUAL, part.value, other) for other in part.alternatives)
+            return f"({' || '.join(map(to_c, tests)) or '0'})"
         case ir.OneOf():
             name = fresh_name("v")
             value = f"{c_type(part.value.type)} {name} = {to_c(part.value)};"
@@ -238,13 +242,15 @@ def _emit_compare(part: ir.Compare, context: Context) -> str:
 
 def _emit_arithmetic(part: ir.Arithmetic, context: Context) -> str:
     left, right = emit_expression(part.left, context), emit_expression(part.right, context)
+    operands = part.left, part.right
+    is_small = [isinstance(operand, ir.Constant | ir.Size) for operand in operands]
     match part.operator:
-        case ir.Operator.TIMES if not all(
-            isinstance(operand, ir.Constant | ir.Size) for operand in (part.left, part.right)
-        ):
-            return f"times({left}, {right})"
-        case ir.Operator.PLUS | ir.Operator.MINUS | ir.Operator.TIMES:
-            return f"({left} {part.operator.value} {right})"
+        case ir.Operator.TIMES:
+            has_size = any(isinstance(operand, ir.Size) for operand in operands)
+            return f"({left} * {right})" if all(is_small) and has_size else f"times({left}, {right})"
+        case ir.Operator.PLUS | ir.Operator.MINUS:
+            # A spec is too short to overflow by adding small numbers, but it can double a number many times.
+            return f"{'' if any(is_small) else 'check_magnitude'}({left} {part.operator.value} {right})"
         case ir.Operator.MINIMUM | ir.Operator.MAXIMUM:
             a, b = fresh_name("a"), fresh_name("b")
             operator = "<" if part.operator is ir.Operator.MINIMUM else ">"

@@ -80,13 +80,19 @@ static inline void bound_reached(struct worker *w, uint32_t bound)
         step_cut(w);
 }
 
+/* Report a result that leaves no room for further additions. */
+static inline int64_t check_magnitude(int64_t result)
+{
+    if (result < INT64_C(1) << 56 && result > -(INT64_C(1) << 56))
+        return result;
+    __atomic_store_n(overflow_flag, 1, __ATOMIC_RELAXED);
+    return 0;
+}
+
 static inline int64_t times(int64_t a, int64_t b)
 {
     int64_t product;
-    if (!__builtin_mul_overflow(a, b, &product) && product < INT64_C(1) << 56 && product > -(INT64_C(1) << 56))
-        return product;
-    __atomic_store_n(overflow_flag, 1, __ATOMIC_RELAXED);
-    return 0;
+    return check_magnitude(__builtin_mul_overflow(a, b, &product) ? INT64_MAX : product);
 }
 
 static inline uint64_t packed_option(int64_t value, int64_t low)

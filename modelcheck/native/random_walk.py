@@ -98,7 +98,7 @@ def walk(
         call, cancel = partial(library.walks_run, handle), partial(library.walks_cancel, handle)
         code = run_cancellable(call, cancel, limits.run, explorer.optimizer, report_progress)
         if library.search_too_large():
-            raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
+            raise NumberOverflowError("a computation in this spec overflows 64 bits")
         counters = read_counters()
         levels = (c_uint64 * (counters.depth + 1))()
         library.walks_levels(handle, levels)

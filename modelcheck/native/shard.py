@@ -228,7 +228,7 @@ class Shard:
     def read_statistics(self) -> ShardStatistics:
         """Return the current statistics. Raises NumberOverflowError if a multiplication overflowed."""
         if self._core.search_too_large():
-            raise NumberOverflowError("a multiplication in this spec overflows 64 bits")
+            raise NumberOverflowError("a computation in this spec overflows 64 bits")
         counters, covered, words = self._figures()
         states = (tuple(words[i : i + self._words]) for i in range(0, len(words), self._words))
         hits = {number: state for number, state in enumerate(states) if state[0]}

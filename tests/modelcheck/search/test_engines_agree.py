@@ -86,6 +86,36 @@ check small: 1 node
         found(text, Choice(EngineKind.NATIVE))
 
 
+@pytest.mark.parametrize(
+    "statements",
+    [
+        [f"assert {' + '.join(['999999999 * 999999999'] * 10)} < 0"],
+        ["let n0 = x", *(f"let n{index + 1} = n{index} + n{index}" for index in range(64)), "assert n64 == 0"],
+    ],
+    ids=["literals", "doubling"],
+)
+def test_sum_over_64_bits_is_not_truncated(statements: list[str]) -> None:
+    body = "".join(f"    {statement}\n" for statement in statements)
+    text = f"protocol sums\nprocess node:\n    x: int 0..2 = 2\naction add:\n{body}check small: 1 node\n"
+    assert found(text, Choice(EngineKind.PYTHON))[1] == "1 node: failure: violated after 1 step"
+    with pytest.raises(EngineUnavailableError, match="overflows 64 bits"):
+        found(text, Choice(EngineKind.NATIVE))
+
+
+def test_map_is_one_of_the_maps_with_the_same_entries() -> None:
+    answer, reason, _, _ = agreed("""protocol maps
+process node:
+    seen: map from node to bool = false
+    acked: map from node to bool = true
+    is_settled: bool = false
+action see: seen[self] := true
+action settle if seen in {acked}: is_settled := true
+safety never: not is_settled
+check small: 1 node
+""")
+    assert (answer, reason) == ("violated", "1 node: never: violated after 2 steps")
+
+
 def test_change_in_upper_32_bits_triggers_property_check() -> None:
     """Whether a property may tell two states apart was once cut off to 32 bits, and what it was false in passed by."""
     answer, reason, _, _ = agreed("""protocol wide
