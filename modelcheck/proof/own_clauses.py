@@ -46,7 +46,9 @@ from oneleader.spec.protocol import IN_EVERY_STATE, PropertyKind, Protocol
 FALLBACK_SECONDS = 0.7
 """The minimum time for trying the spec's own clauses after the search has run out of time."""
 STORED_SECONDS = 60.0
-"""The minimum time for proving a stored invariant. One that was found for fixed sizes may never hold for any number."""
+"""The minimum time for proving a stored invariant."""
+GENERALIZED_SECONDS = 10.0
+"""The time limit if a proof for fixed sizes is extended to any number, for which a new search is often faster."""
 
 
 def prove_from_stored(
@@ -78,6 +80,8 @@ def prove_from_stored(
         run.report(f"checking whether the invariant saved from {origin} is inductive")
         if (index == 0 and is_first_inductive) or _are_own_clauses_inductive(attempts, run):
             deadline = max(options.search_deadline, time.monotonic() + STORED_SECONDS)
+            if hints.clauses and not hints.uses and None in options.sizes:
+                deadline = time.monotonic() + GENERALIZED_SECONDS
             try:
                 proof = prove_with_own_clauses(attempts, run.until(deadline), hints)
             except OutOfTimeError:

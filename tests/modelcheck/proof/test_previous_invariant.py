@@ -131,6 +131,15 @@ def test_previous_invariant_is_given_up_after_the_search_time(monkeypatch):
     assert own_clauses.prove_from_stored(protocol, expired, previous=previous) is None
 
 
+def test_invariant_for_fixed_sizes_is_tried_only_briefly_for_any_number(monkeypatch):
+    prove(SPEC)
+    monkeypatch.setattr(own_clauses, "GENERALIZED_SECONDS", -1.0)
+    protocol = api.parse(SPEC)
+    previous = load_previous_invariant(protocol)
+    assert own_clauses.prove_from_stored(protocol, ProofOptions((3,)), previous=previous).proved
+    assert own_clauses.prove_from_stored(protocol, ProofOptions((None,)), previous=previous) is None
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
