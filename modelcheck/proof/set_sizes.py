@@ -61,7 +61,8 @@ def _expand_complements(form: LinearForm) -> None:
         match rest:
             case ir.SetOperation(ir.SetOperator.DIFFERENCE, ir.Everyone() as everyone, counted) if counted in form:
                 factor = form.pop(rest)
-                form.update({everyone: factor, counted: -factor})
+                form[everyone] += factor
+                form[counted] -= factor
 
 
 def match_majority_of(protocol: Protocol, test: ir.Compare) -> MajorityTest | None:

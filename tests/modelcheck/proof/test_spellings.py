@@ -163,6 +163,16 @@ def test_named_count_is_not_inlined_after_a_change_in_the_same_branch():
     assert declare_majorities(protocol).handlers == protocol.handlers
 
 
+def test_complement_of_all_processes_counts_as_zero():
+    text = """protocol p
+process node:
+    s: set of node = {}
+define missing(x: set of node): size(node - x)
+safety claim: 4 * size(s + {self}) + missing(node) > size(node) implies quorum(s + {self})
+"""
+    assert api.prove(api.parse(text), sizes=[3], search=False).answer == "violated"
+
+
 OWN_VOTE = {
     "left out of the peers": ("votes := {self}", "votes := {}", "2 * size(votes) > size(node - {self})"),
     "counted by name": ("    if quorum", "    let count = size(votes)\n    if quorum", "2 * count > size(node)"),
