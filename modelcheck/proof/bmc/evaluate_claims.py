@@ -13,7 +13,7 @@ from oneleader.modelcheck.proof.encode.concrete_states import Raw, evaluate_grou
 from oneleader.modelcheck.proof.encode.fixed_size import BEFORE, Entry, Grounder, cell_name
 from oneleader.modelcheck.proof.encode.logic import Term, conjunction, disjunction, equal, rebuild, subterms
 from oneleader.modelcheck.proof.encode.obligations import Invariant
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, base_view, is_link_end_symbol
 from oneleader.modelcheck.semantics.model import Name, State, Successor
 from oneleader.modelcheck.semantics.properties import (
     FAILURE,
@@ -113,7 +113,7 @@ class ClaimEvaluator:
         ends = {(link.sender, link.receiver): len(link.queue) for link in state.links}
 
         def read(name: str, _: str) -> Raw:
-            if name.startswith("end/"):
+            if is_link_end_symbol(name):
                 symbol, _, places = name.partition(BEFORE)
                 (_, sender_kind, receiver_kind), (sender, receiver) = symbol.split("/"), map(int, places.split("/")[1:])
                 return ends.get((Name(sender_kind, sender), Name(receiver_kind, receiver)), 0)

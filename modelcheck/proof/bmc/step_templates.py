@@ -28,7 +28,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     negation,
     rebuild,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view
+from oneleader.modelcheck.proof.encode.setting import Setting, View, base_view, is_link_end_symbol, is_message_symbol
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX, Unit
 from oneleader.modelcheck.semantics.model import Name, StepKind
@@ -72,7 +72,7 @@ class Choice:
         parts = self.enabled.arguments if self.enabled.operator == "and" else (self.enabled,)
         if self.unit.step not in (StepKind.DELIVER, StepKind.DELIVER_AND_KEEP, StepKind.LOSE):
             return None
-        return next(part for part in parts if part.operator == "apply" and part.name.startswith("sent/"))
+        return next(part for part in parts if part.operator == "apply" and is_message_symbol(part.name))
 
     @property
     def name(self) -> str:
@@ -106,7 +106,7 @@ def _make_choice(
     }
     changes = {}
     for symbol, changed in unit.changes.items():
-        if symbol.startswith(("sent/", "end/")) or symbol == "led":
+        if not _has_cells(symbol):
             continue
         ranges = [setting.processes[term.sort.removeprefix("process/")] for term in changed.parameters]
         for arguments in product(*ranges):
@@ -258,11 +258,15 @@ def columns_sorts(setting: Setting, message: str) -> tuple[str, ...]:
     return tuple(sort for _, of in setting.messages[message].parameters for sort in setting.columns(of))
 
 
+def _has_cells(symbol: str) -> bool:
+    return not (is_message_symbol(symbol) or is_link_end_symbol(symbol) or symbol == "led")
+
+
 def list_state_cells(setting: Setting) -> dict[str, str]:
     """Return the sort of each ground constant of a state, excluding the relations and the ends of links."""
     result = {}
     for symbol in setting.symbols.values():
-        if symbol.name.startswith(("sent/", "end/")) or symbol.name == "led":
+        if not _has_cells(symbol.name):
             continue
         ranges = [range(len(setting.processes[of.removeprefix("process/")])) for of in symbol.arguments]
         for places in product(*ranges):

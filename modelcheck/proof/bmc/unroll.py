@@ -33,7 +33,7 @@ from oneleader.modelcheck.proof.encode.fixed_size import (
     cell_name,
     insert_step_number,
 )
-from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.encode.setting import Setting, is_link_end_symbol
 from oneleader.modelcheck.semantics.model import Name, Packet, State, StepKind, packet_order
 
 POSITIONS_PER_STEP = 1 << 10
@@ -255,7 +255,7 @@ class Unrolling:
             self._declared_names.add(insert_step_number(name, moment))
         relation_names = [name for name in writer.names if name in entries and self._is_new(name, moment)]
         relations = [self._define_relation(name, entries[name], writer) for name in relation_names]
-        ends = [name for name in writer.names if name.startswith("end/") and (BEFORE in name or LATER in name)]
+        ends = [name for name in writer.names if is_link_end_symbol(name) and (BEFORE in name or LATER in name)]
         relations += [self._define_link_end(name, moment, writer) for name in ends if self._is_new(name, moment)]
         declared: list[str] = []
         for name, sorts in writer.names.items():

@@ -17,7 +17,7 @@ from oneleader.modelcheck.proof.encode.ballots import OWNER
 from oneleader.modelcheck.proof.encode.concrete_states import process_number
 from oneleader.modelcheck.proof.encode.logic import number
 from oneleader.modelcheck.proof.encode.minimal_quorums import minimal_quorums
-from oneleader.modelcheck.proof.encode.setting import Setting, finite_values
+from oneleader.modelcheck.proof.encode.setting import Setting, finite_values, is_message_symbol
 from oneleader.modelcheck.proof.encode.units import POST_STATE_PREFIX
 
 BEFORE, LATER = "@b", "@a"
@@ -76,7 +76,7 @@ class Grounder:
         moment = LATER if name.startswith(POST_STATE_PREFIX) else BEFORE
         symbol = name.removeprefix(POST_STATE_PREFIX)
         if symbol in self.setting.symbols:
-            count = 1 if symbol == "led" else 2 if symbol.startswith("sent/") else len(arguments)
+            count = 1 if symbol == "led" else 2 if is_message_symbol(symbol) else len(arguments)
             return self._ground(symbol, moment, part.sort, (), arguments[:count], arguments[count:])
         if symbol.startswith("chosen/"):
             return self._ground(symbol, BEFORE, part.sort, done=(), left=arguments, rest=())

@@ -16,7 +16,7 @@ from oneleader.modelcheck.proof.encode.logic import (
     substitute,
     subterms,
 )
-from oneleader.modelcheck.proof.encode.setting import UnprovableError
+from oneleader.modelcheck.proof.encode.setting import UnprovableError, is_link_end_symbol
 
 Numbers = Mapping[str, tuple[Term, ...]]
 """The terms to instantiate quantifiers with, for each numeric sort."""
@@ -96,7 +96,7 @@ def _select_relevant_numbers(variable: Term, body: Term, numbers: tuple[Term, ..
     if variable.sort != POSITION:
         return numbers
     links = {part.arguments[:2] for part in subterms(body) if part.operator == "apply" and variable in part.arguments}
-    return tuple(number for number in numbers if not number.name.startswith("end/") or number.arguments in links)
+    return tuple(number for number in numbers if not is_link_end_symbol(number.name) or number.arguments in links)
 
 
 def collect_ground_numbers(terms: Iterable[Term]) -> dict[str, tuple[Term, ...]]:

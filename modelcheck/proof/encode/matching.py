@@ -13,7 +13,7 @@ from itertools import product
 
 from oneleader.modelcheck.proof.encode import logic
 from oneleader.modelcheck.proof.encode.fixed_size import find_guards
-from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, finite_values, is_message_symbol
 
 INSTANTIATION_ROUNDS = 2
 """An instance can mention further messages, which trigger more instances. This limits the number of rounds."""
@@ -40,7 +40,7 @@ def instantiate_quantifiers(
 
 
 def _is_relation(name: str) -> bool:
-    return name == "led" or name.startswith("sent/")
+    return name == "led" or is_message_symbol(name)
 
 
 def _collect_relations(formulas: Iterable[logic.Term]) -> Known:
@@ -110,7 +110,8 @@ class _Instantiator:
     def _witness(self, part: logic.Term, variable: logic.Term) -> logic.Term:
         result = self.witnesses.get((part, variable))
         if result is None:
-            result = self.witnesses[part, variable] = logic.apply(f"some.{len(self.witnesses)}", variable.sort)
+            name = self.setting.name_constant("some", len(self.witnesses))
+            result = self.witnesses[part, variable] = logic.apply(name, variable.sort)
         return result
 
     def _expand_process_quantifiers(self, part: logic.Term) -> logic.Term:

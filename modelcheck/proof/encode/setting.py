@@ -6,6 +6,7 @@ processes are an uninterpreted sort, numbers are a total order with a successor,
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from functools import cached_property, lru_cache
@@ -63,6 +64,8 @@ View = Callable[[str, tuple[logic.Term, ...]], logic.Term]
 """A symbolic state, which maps a symbol and its arguments to a term."""
 
 _variable_counter = count()
+_FLAG = re.compile(r"\w+/(up|armed|cut-off)\b")
+"""The flags of a process type, which may be named `sent` or `end`. Nothing in a spec can be named `up` or `armed`."""
 
 
 def fresh_variable(name: str, sort: str) -> logic.Term:
@@ -78,6 +81,16 @@ def spent_symbol(fault: Fault) -> str:
 def cut_symbol(kind: str) -> str:
     """Return the symbol for a process's side of a partition. It cannot collide, as names in specs have no hyphens."""
     return f"{kind}/cut-off"
+
+
+def is_message_symbol(name: str) -> bool:
+    """Return whether a symbol, or a ground instance of it, is the relation that holds a message type."""
+    return name.startswith("sent/") and not _FLAG.match(name)
+
+
+def is_link_end_symbol(name: str) -> bool:
+    """Return whether a symbol, or a ground instance of it, is the next free position of a link."""
+    return name.startswith("end/") and not _FLAG.match(name)
 
 
 def process_sort(kind: str) -> str:
@@ -192,6 +205,10 @@ class Setting:
     @cached_property
     def size(self) -> dict[str, int | None]:
         return dict(zip(self.kinds, self.sizes, strict=True))
+
+    def name_constant(self, stem: str, number: int) -> str:
+        """Return a name for a numbered constant that differs from the names of all processes."""
+        return f"{stem}-{number}" if stem in self.kinds else f"{stem}.{number}"
 
     @cached_property
     def processes(self) -> dict[str, tuple[logic.Term, ...]]:

@@ -133,7 +133,7 @@ def _bind_choices(handler: Handler, run: HandlerState) -> _BoundChoices:
     conditions: list[Term] = []
     for number_, choice in enumerate(handler.choices, 1):
         domain = as_members(encode_expression(choice.domain, run.scope()))
-        chosen.append(apply(f"chosen.{number_}", process_sort(domain.kind)))
+        chosen.append(apply(run.setting.name_constant("chosen", number_), process_sort(domain.kind)))
         conditions.append(domain.has(chosen[-1]))
         run = replace(run, locals={**run.locals, choice.local.identity: chosen[-1]})
     return _BoundChoices(run, tuple(chosen), tuple(conditions))
