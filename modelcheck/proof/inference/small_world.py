@@ -29,6 +29,7 @@ from oneleader.modelcheck.proof.encode.setting import (
     View,
     base_view,
     finite_values,
+    is_message_symbol,
     process_sort,
     quorum_sort,
 )
@@ -83,7 +84,7 @@ class SmallWorld:
         self._meanings = define_exact_quorums(setting)
         self._meanings |= {OWNER + kind: partial(self._owns, kind) for kind in setting.processes}
         for name, symbol in setting.symbols.items():
-            if name == "led" or name.startswith("sent/"):
+            if name == "led" or is_message_symbol(name):
                 sorts = symbol.arguments[1 if name == "led" else 2 :]
                 self.slots[name] = self.slots[POST_STATE_PREFIX + name] = [
                     tuple(logic.apply(f"slot/{name}/{slot}/{at}", sort) for at, sort in enumerate(sorts))
