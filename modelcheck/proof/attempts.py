@@ -11,6 +11,7 @@ from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.discharge import Needs, discharge
 from oneleader.modelcheck.proof.encode.obligations import Uses
 from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.inference.clause_source import LARGER_SIZE
 from oneleader.modelcheck.proof.inferred_clauses import ProposedInvariant, append_clauses
 from oneleader.modelcheck.proof.open_obligations import select_lemmas
 from oneleader.modelcheck.proof.result import Proof
@@ -119,10 +120,13 @@ class Attempts:
             return replace(proof, original=self.protocol, inferred=invariant.declarations)
 
         def record(size: SizeProof) -> None:
-            solved[size.size] = size
-            self.unfinished = self._choose_better(self.unfinished, conclude(tuple(solved.values())))
+            if size.size in solved:
+                solved[size.size] = size
+                self.unfinished = self._choose_better(self.unfinished, conclude(tuple(solved.values())))
 
-        sizes = discharge_sizes(extended, clauses, self.options, assumptions, run, invariant.needs, record)
+        options = self.options if invariant.needs is None else _add_trial_size(self.options, extended, assumptions)
+        sizes = discharge_sizes(extended, clauses, options, assumptions, run, invariant.needs, record)
+        sizes = tuple(size for size in sizes if size.size in solved)
         # A search that knows what each goal needs has already added these lemmas.
         if invariant.needs is None and (lemmas := select_lemmas(sizes)):
             run.report(f"adding {', '.join(lemmas)} to the invariant")
@@ -143,6 +147,17 @@ class Attempts:
         if description not in self.limits:
             self.limits.append(description)
             run.report(description)
+
+
+def _add_trial_size(options: ProofOptions, protocol: Protocol, assumptions: Assumptions) -> ProofOptions:
+    """Add a fixed size above that of the search if any number of processes is requested without one.
+
+    An invariant may hold only for three processes. The solver refutes it at once for four, but times out otherwise.
+    """
+    if None not in options.sizes or any(size is not None and size >= LARGER_SIZE for size in options.sizes):
+        return options
+    has_size = make_setting(protocol, LARGER_SIZE, assumptions).has_enough_values
+    return replace(options, sizes=(*options.sizes, LARGER_SIZE)) if has_size else options
 
 
 def make_proof(

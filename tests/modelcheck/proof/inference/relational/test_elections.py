@@ -90,16 +90,10 @@ def test_inclusions_hold_in_the_samples_and_justify_each_counted_vote():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "name", ["ceph", "kraft", "kudu", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
+    "name", ["ceph", "kraft", "kudu", "learners", "omnipaxos", "rabbitmq_ra", "request_id", "tarantool", "zen2"]
 )
 def test_ported_election_is_proved_for_any_size(name):
     assert prove(load_election(name), PATIENT).proved
-
-
-@pytest.mark.slow
-def test_election_with_learners_is_proved():
-    """The fixed sizes show where the first invariant fails. For any number of nodes, the solver only times out."""
-    assert prove(load_election("learners"), replace(PATIENT, sizes=(3, 4, 5, None))).proved
 
 
 @pytest.mark.slow
