@@ -206,6 +206,8 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         *(statement for variable in counted for statement in _list_consequences(protocol, variable)),
     ]
     announced = {item.message for item in consequences if isinstance(item, ir.Send | ir.Broadcast)}
+    # If a process counts its own votes, one vote that names it would pass for a quorum in a small world.
+    is_appointed = not _makes_leader(protocol, consequences)
     appointments = {
         effect.trigger.message
         for effect in effects
@@ -216,7 +218,7 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         is_appointment = message.form is Form.MESSAGE and message.declared_name in announced & appointments
         for number in _list_numbers(message) if is_appointment and message.bound[1].type == led.bound[0].type else ():
             addressed = [equality(message.bound[1], led.bound[0]), equality(number, led.bound[1])]
-            named = [item for item in message.bound[2:] if process_in(item.type) == led.bound[0].type]
+            named = [item for item in message.bound[2:] if is_appointed and process_in(item.type) == led.bound[0].type]
             for same in (addressed, *([*addressed, equality(item, led.bound[0])] for item in named)):
                 is_sent = message.quantified(ir.Quantifier.EXISTS, conjoin_expressions(same))
                 role = f"every past or present leader was sent a {message.declared_name}"
