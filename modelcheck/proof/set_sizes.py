@@ -57,12 +57,11 @@ def read_threshold(protocol: Protocol, test: ir.Compare) -> tuple[MajorityTest, 
 
 def _expand_complements(form: LinearForm) -> None:
     """Replace `size(node - s)` with `size(node) - size(s)` if the form also counts `s`."""
-    for rest in list(form):
-        match rest:
-            case ir.SetOperation(ir.SetOperator.DIFFERENCE, ir.Everyone() as everyone, counted) if counted in form:
-                factor = form.pop(rest)
-                form[everyone] += factor
-                form[counted] -= factor
+    for rest in [item for item in form if isinstance(item, ir.SetOperation)]:
+        if rest.operator is ir.SetOperator.DIFFERENCE and isinstance(rest.left, ir.Everyone) and rest.right in form:
+            factor = form.pop(rest)
+            form[rest.left] += factor
+            form[rest.right] -= factor
 
 
 def match_majority_of(protocol: Protocol, test: ir.Compare) -> MajorityTest | None:
