@@ -28,7 +28,7 @@ from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
 from oneleader.modelcheck.native.steps import expand
 from oneleader.modelcheck.native.time import emit_advance_clocks, may_fire
-from oneleader.modelcheck.native.values import c_type, restart_names
+from oneleader.modelcheck.native.values import c_type, field_name, kind_name, restart_names
 from oneleader.modelcheck.semantics.model import Step, StepKind, Successor
 from oneleader.modelcheck.semantics.properties import CheckedProperty
 from oneleader.spec.clock_limits import NOT_ARMED
@@ -56,7 +56,7 @@ class _ProductEmission(EmitContext):
     def function(self, kind: str, name: str) -> EventFunction | None:
         event = super().function(kind, name)
         if event is None and name in ("start", "nothing"):
-            return EventFunction(f"{kind}___{name}", self.model.protocol.kind(kind), (), ())
+            return EventFunction(f"{kind_name(kind)}___{name}", self.model.protocol.kind(kind), (), ())
         return event
 
 
@@ -107,7 +107,7 @@ def _emit_events(e: EmitContext, united: ProductProtocol, heeds_bounds: bool) ->
         for timer in _list_timers(united, kind):
             own = (OnTimeout(timer), OnTimeout(united.prefix + timer))
             handlers = tuple(item for item in e.model.protocol.handlers if item.kind == kind.name and item.event in own)
-            function = EventFunction(f"{kind.name}___timeout_{timer}", kind, handlers, ())
+            function = EventFunction(f"{kind_name(kind.name)}___timeout_{timer}", kind, handlers, ())
             yield from _emit_event(function, emitter, united, timed=True)
         for other_timer in united.other.kind(kind.name).timers:
             if other_timer.name.removeprefix(united.prefix) not in _list_timers(united, kind):
@@ -121,7 +121,7 @@ def _emit_unshared_timeout(timer: str, emitter: Emitter, united: ProductProtocol
     if handlers := tuple(
         handler for handler in united.other.handlers if handler.kind == kind.name and handler.event == event
     ):
-        name = f"other_{kind.name}___timeout_{timer.removeprefix(united.prefix)}"
+        name = f"other_{kind_name(kind.name)}___timeout_{timer.removeprefix(united.prefix)}"
         yield emit_event_function(EventFunction(name, kind, handlers, ()), emitter)
 
 
@@ -153,9 +153,9 @@ def _emit_event(
         f"int64_t me, uint32_t step{parameters})\n{{\n"
         f"    uint64_t z[{words + 1}];\n    copy_words(z, y, {words});\n"
         f"    const enum handled by_mine = {results[0]};\n"
-        f"    if (!moves_{function.kind.name}(from, base, me, y, by_mine))\n        return;\n"
+        f"    if (!moves_{kind_name(function.kind.name)}(from, base, me, y, by_mine))\n        return;\n"
         f"    const enum handled by_other = {results[1]};\n"
-        f"    meet_{function.kind.name}(w, from, base, me, y, by_mine, z, by_other, step);\n}}"
+        f"    meet_{kind_name(function.kind.name)}(w, from, base, me, y, by_mine, z, by_other, step);\n}}"
     )
 
 
@@ -177,7 +177,7 @@ def _emit_merge(e: EmitContext, united: ProductProtocol, index: int, kind: Proce
 
     words = {"LENGTH": row.words, "OFFSET": e.layout.offsets[index], "PROCESSES": e.layout.offsets[-1]}
     own = {"BITS_OF_MINE": bits(united.subject), "BITS_OF_OTHER": bits(united.other)}
-    return read_c_source("product_step.c", {**words, **own, "KIND": kind.name})
+    return read_c_source("product_step.c", {**words, **own, "KIND": kind_name(kind.name)})
 
 
 def _emit_observable_equality(united: ProductProtocol, emitter: Emitter) -> str:
@@ -196,10 +196,10 @@ def _emit_observable_equality(united: ProductProtocol, emitter: Emitter) -> str:
     if united.problem.leads and all(one is not None and one.kind == kind.name for one in leaders):
         one, other = (f"!!{emit_expression(of.condition, context)}" for of in leaders if of is not None)
         tokens = " == ".join(emit_expression(of.token, context) for of in leaders if of is not None)
-        tests.append(f"(!{kind.name}___up(y) || ({one} == {other} && (!{one} || {tokens})))")
+        tests.append(f"(!{kind_name(kind.name)}___up(y) || ({one} == {other} && (!{one} || {tokens})))")
     loads = "\n".join(f"    {emit_load(variable, emitter)}" for variable in kind.variables)
     return (
-        f"static inline int look_alike_{kind.name}(int64_t me, const uint64_t *y)\n{{\n{loads}\n"
+        f"static inline int look_alike_{kind_name(kind.name)}(int64_t me, const uint64_t *y)\n{{\n{loads}\n"
         f"    return {' && '.join(tests) or '1'};\n}}"
     )
 
@@ -219,13 +219,13 @@ def _emit_timeouts(e: EmitContext, index: int, kind: ProcessKind, united: Produc
     known = {timer.name for timer in kind.timers}
     for timer in _list_timers(united, kind):
         other = united.prefix + timer
-        armed, armed_there = f"{kind.name}___armed_{timer}", f"{kind.name}___armed_{other}"
+        armed, armed_there = f"{kind_name(kind.name)}___armed_{timer}", f"{kind_name(kind.name)}___armed_{other}"
         fires_there = f"{armed_there}({row}) && {may_fire(e, kind, other, row)}" if other in known else "0"
         disarmed_there = f" if (other_fires) set_{armed_there}(y, 0);" if other in known else ""
         yield (
             f"    if ({armed}({row}) && {may_fire(e, kind, timer, row)}) {{ const int other_fires = {fires_there}; "
             f"{copied} set_{armed}(y, 0);{disarmed_there} "
-            f"{kind.name}___timeout_{timer}(w, from, from, y, me, STEP, other_fires); }}"
+            f"{kind_name(kind.name)}___timeout_{timer}(w, from, from, y, me, STEP, other_fires); }}"
         )
 
 
@@ -264,8 +264,8 @@ def _emit_timer_advance(e: EmitContext, clock: TimerClock, united: ProductProtoc
     kind = e.model.protocol.kinds[index]
     words = e.layout.rows[index].words
     row = e.row(index, "me", "rows")
-    count = f"{clock.kind}__{clock.variable}"
-    handled = f"other_{clock.kind}___timeout_{clock.timer.removeprefix(united.prefix)}"
+    count = field_name(clock.kind, clock.variable)
+    handled = f"other_{kind_name(clock.kind)}___timeout_{clock.timer.removeprefix(united.prefix)}"
     return e.emit_process_loop(
         index,
         f"""
@@ -273,12 +273,12 @@ def _emit_timer_advance(e: EmitContext, clock: TimerClock, united: ProductProtoc
             if (count >= {clock.longest} && !{emit_flag_test(e, kind, Flag.PAUSED, row)}) {{
                 uint64_t z[{words + 1}], off[{words + 1}];
                 copy_words(z, {row}, {words});
-                set_{clock.kind}___armed_{clock.timer}(z, 0);
+                set_{kind_name(clock.kind)}___armed_{clock.timer}(z, 0);
                 copy_words(off, z, {words});
                 set_{count}(off, {NOT_ARMED});
                 const enum handled fired = {handled}(w, from, base, z, me, STEP);
-                settle_{clock.kind}(z);
-                settle_{clock.kind}(off);
+                settle_{kind_name(clock.kind)}(z);
+                settle_{kind_name(clock.kind)}(off);
                 if (fired != HANDLED || !same_words(z, off, {words})) {{
                     follows = 0;
                     break;

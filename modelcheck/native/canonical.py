@@ -14,6 +14,7 @@ from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
 from oneleader.modelcheck.native.symmetry import emit_exchanges, emit_signatures, symmetric_kinds
+from oneleader.modelcheck.native.values import kind_name
 
 
 def emit_canonical(layout: Layout) -> str:
@@ -54,7 +55,7 @@ def emit_canonical(layout: Layout) -> str:
 
 
 def _get_name(layout: Layout, kind: int) -> str:
-    return layout.model.protocol.kinds[kind].name
+    return kind_name(layout.model.protocol.kinds[kind].name)
 
 
 def _get_first_process(layout: Layout, kind: int) -> int:

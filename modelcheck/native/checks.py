@@ -13,6 +13,7 @@ from oneleader.modelcheck.native.parameters import emit_capacity, emit_number, e
 from oneleader.modelcheck.native.reduce import compute_dead_message_masks
 from oneleader.modelcheck.native.rows import block_masks, emit_mask_loop, emit_set_bit, emit_word_loop, merge_masks
 from oneleader.modelcheck.native.state_layout import Block
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import ONE_LEADER_PER_TOKEN, TOKEN_NEVER_GOES_BACKWARDS, CheckedProperty
 from oneleader.spec.lint import reads_of_step
@@ -43,17 +44,17 @@ def emit_commit_functions(context: EmitContext) -> Iterator[str]:
     for index, kind in enumerate(context.model.protocol.kinds):
         words = emit_number(context.layout.rows[index].words)
         capacity = emit_capacity(context.layout.rows[index].words)
-        own_row = context.row(index, "me", "{}")
+        own_row, name = context.row(index, "me", "{}"), kind_name(kind.name)
         yield (
-            f"/* The part of `commit_{kind.name}` for a step that changes the state. */\n"
-            f"static __attribute__((noinline)) void change_{kind.name}(struct worker *w, const uint64_t *from, "
+            f"/* The part of `commit_{name}` for a step that changes the state. */\n"
+            f"static __attribute__((noinline)) void change_{name}(struct worker *w, const uint64_t *from, "
             f"const uint64_t *base,\n    int64_t me, const uint64_t *y, uint32_t step)\n{{\n"
             f"    uint64_t rows[ROW_CAPACITY];\n"
             f"    memcpy(rows, base, ROW_BYTES);\n"
             f"    copy_words({own_row.format('rows')}, y, {words});\n"
             + _emit_record_leader(context, index, kind)
             + "    if (base != from && same_words(rows, from, ROW_WORDS))\n        return;\n"
-            f"    settle_{kind.name}({own_row.format('rows')});\n"
+            f"    settle_{name}({own_row.format('rows')});\n"
             "    if (model_phase >= LEFT) drop_what_goes_nowhere(rows);\n"
             + (
                 "    (void)step;\n    step_ahead(w, rows);\n}"
@@ -63,13 +64,13 @@ def emit_commit_functions(context: EmitContext) -> Iterator[str]:
         )
         yield (
             f"/* Commit a process's step: `y` is its new row, `base` has the other rows, `from` is the old state. */\n"
-            f"static inline void commit_{kind.name}(struct worker *w, const uint64_t *from, const uint64_t *base, "
+            f"static inline void commit_{name}(struct worker *w, const uint64_t *from, const uint64_t *base, "
             f"int64_t me,\n    const uint64_t *y, const uint64_t *taken, uint32_t step)\n{{\n"
             f"    cover(w, taken);\n"
             f"    if (same_words(y, {own_row.format('from')}, {words}) && (base == from || step == FAULT))\n"
             f"        return;\n"
             f"    uint64_t row[{capacity}]; /* copied so that `y` can stay in registers */\n"
-            f"    copy_words(row, y, {words});\n    change_{kind.name}(w, from, base, me, row, step);\n}}"
+            f"    copy_words(row, y, {words});\n    change_{name}(w, from, base, me, row, step);\n}}"
         )
 
 
@@ -146,7 +147,7 @@ def _emit_record_leader(emission: EmitContext, index: int, kind: ProcessKind) ->
     context = replace(emission.context("rows"), kind=kind.name)
     led = emission.layout.rows[index].get_block("led")
     row = emission.row(index, "me", "rows")
-    up = f"{kind.name}___up({row})"
+    up = f"{kind_name(kind.name)}___up({row})"
     # An election counts as new relative to the history before stabilization, so the history is frozen afterwards.
     faulty = "model_phase == FAULTY && " if emission.goals is not None and emission.goals.elects else ""
     return emit_optional(
@@ -245,7 +246,7 @@ def _emit_standard_property(emission: EmitContext, checked: CheckedProperty) -> 
 
         return f"({{ uint64_t twice = 0; {emit_mask_loop(block_masks(block), emit_word)} twice != 0; }})"
     context = replace(emission.context("rows"), kind=leader.kind)
-    leads = f"{leader.kind}___up({row}) && {emit_expression(leader.condition, context)}"
+    leads = f"{kind_name(leader.kind)}___up({row}) && {emit_expression(leader.condition, context)}"
     if checked.name == TOKEN_NEVER_GOES_BACKWARDS:
         token = emit_expression(leader.token, context)
         later = emit_has_led_above(block, row, "token")

@@ -15,6 +15,7 @@ from oneleader.modelcheck.native.network import emit_decode_arguments
 from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_number, emit_table
 from oneleader.modelcheck.native.rows import emit_mask
 from oneleader.modelcheck.native.state_layout import WORD_BITS, SentMessageType
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.spec.environment import MessageStep, steps_of_messages
 from oneleader.spec.protocol import Message, ProcessKind
 
@@ -104,7 +105,7 @@ def from_links(context: EmitContext, index: int, kind: ProcessKind) -> Iterator[
     for sender, sending_kind in enumerate(context.model.protocol.kinds):
         if not context.layout.code_ranges(sending_kind.name, kind.name):
             continue
-        link = f"{sending_kind.name}___{kind.name}"
+        link = f"{kind_name(sending_kind.name)}___{kind.name}"
         row = context.row(sender, "j", "from")
         is_duplicate = f"i > 0 && cell_{link}({row}, me, i - 1) == code" if context.model.network.reordering else "0"
         first = "1" if context.model.network.reordering else "i == 0"

@@ -14,6 +14,7 @@ from oneleader.modelcheck.native.labels import ActionKind, labels_of, list_actio
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.modelcheck.semantics.properties import CheckedProperty, list_checked_properties
 from oneleader.spec import protocol as ir
@@ -139,8 +140,8 @@ class EmitContext:
                         name = "start"
                     case _:
                         assert_never(handler.event)
-                yield EventFunction(f"{kind.name}___{name}", kind, same, parameters)
+                yield EventFunction(f"{kind_name(kind.name)}___{name}", kind, same, parameters)
 
     def function(self, kind: str, name: str) -> EventFunction | None:
-        full_name = f"{kind}___{name}"
+        full_name = f"{kind_name(kind)}___{name}"
         return next((f for f in self.functions() if f.name == full_name), None)

@@ -9,7 +9,15 @@ from typing import assert_never
 from oneleader.modelcheck.native.history_variables import quantify_leaders, quantify_messages
 from oneleader.modelcheck.native.rows import emit_row_address
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.native.values import c_type, emit_all_processes, emit_constant, fresh_name, local_name
+from oneleader.modelcheck.native.values import (
+    c_type,
+    emit_all_processes,
+    emit_constant,
+    field_name,
+    fresh_name,
+    kind_name,
+    local_name,
+)
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
@@ -137,10 +145,10 @@ def emit_expression(part: ir.Expression, context: Context) -> str:
             return _emit_apply(part, context, None)
         case ir.IsArmed():
             kind = kind_of(part.process.type)
-            return f"{kind}___armed_{part.timer}({emit_row(context, kind, to_c(part.process))})"
+            return f"{kind_name(kind)}___armed_{part.timer}({emit_row(context, kind, to_c(part.process))})"
         case ir.IsUp():
             kind = kind_of(part.process.type)
-            return f"{kind}___up({emit_row(context, kind, to_c(part.process))})"
+            return f"{kind_name(kind)}___up({emit_row(context, kind, to_c(part.process))})"
         case ir.MessageQuantification():
             if part.is_beside and context.layout.model.network.is_growing_set:
                 return to_c(expand_pair_quantifier(part))
@@ -174,7 +182,7 @@ def _read(part: ir.Read, context: Context, key: str | None) -> str:
         return name if key is None else f"{name}[{key}]"
     kind = kind_of(part.process.type)
     row = emit_row(context, kind, emit_expression(part.process, context))
-    return f"{kind}__{part.variable}({row}{'' if key is None else f', {key}'})"
+    return f"{field_name(kind, part.variable)}({row}{'' if key is None else f', {key}'})"
 
 
 def emit_map_entry(part: ir.Expression, key: str, context: Context) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import assert_never
 
 from oneleader.modelcheck.native.emit_context import EmitContext
+from oneleader.modelcheck.native.values import field_name, kind_name
 from oneleader.spec.environment import ABLE, Flag, Flags
 from oneleader.spec.protocol import ProcessKind
 
@@ -13,11 +14,11 @@ def emit_flag_test(context: EmitContext, kind: ProcessKind, flag: Flag, row: str
     """Return a C condition that tests one flag of the process in `row`."""
     match flag:
         case Flag.UP:
-            return f"{kind.name}___up({row})"
+            return f"{kind_name(kind.name)}___up({row})"
         case Flag.PAUSED:
             clocks = context.model.protocol.clocks
             pause = clocks.pause(kind.name) if clocks is not None else None
-            return "0" if pause is None else f"{kind.name}__{pause.variable}({row})"
+            return "0" if pause is None else f"{field_name(kind.name, pause.variable)}({row})"
         case _:
             assert_never(flag)
 
@@ -39,13 +40,13 @@ def emit_set_flags(context: EmitContext, kind: ProcessKind, wanted: Flags) -> st
 def _emit_set_flag(context: EmitContext, kind: ProcessKind, flag: Flag, value: bool) -> str:
     match flag:
         case Flag.UP:
-            return f"set_{kind.name}___up(y, {int(value)});"
+            return f"set_{kind_name(kind.name)}___up(y, {int(value)});"
         case Flag.PAUSED:
             clocks = context.model.protocol.clocks
             pause = clocks.pause(kind.name) if clocks is not None else None
             assert pause is not None
-            lasted = "" if pause.lasted is None else f" set_{kind.name}__{pause.lasted}(y, 0);"
-            return f"set_{kind.name}__{pause.variable}(y, {int(value)});{lasted}"
+            lasted = "" if pause.lasted is None else f" set_{field_name(kind.name, pause.lasted)}(y, 0);"
+            return f"set_{field_name(kind.name, pause.variable)}(y, {int(value)});{lasted}"
         case _:
             assert_never(flag)
 
@@ -57,7 +58,7 @@ def emit_connectivity_test(context: EmitContext, sender: int, receiver: int) -> 
     """
     (of_sender, of_receiver), kinds = (sender, receiver), context.model.protocol.kinds
     row, to = context.row(of_sender, "j", "from"), context.row(of_receiver, "me", "from")
-    up = f"(model_phase != CUT_OFF || {kinds[sender].name}___up({row}))"
+    up = f"(model_phase != CUT_OFF || {kind_name(kinds[sender].name)}___up({row}))"
     if not context.layout.has_sides:
         return up
-    return f"{up} && {kinds[receiver].name}___side({to}) == {kinds[sender].name}___side({row})"
+    return f"{up} && {kind_name(kinds[receiver].name)}___side({to}) == {kind_name(kinds[sender].name)}___side({row})"

@@ -13,6 +13,7 @@ from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.labels import SORT_BITS, TICK, ActionKind, list_actions
 from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import block_masks, emit_clear_masks, emit_set_bit, emit_word_loop, merge_masks
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.native.world import emit_erase_call
 from oneleader.spec.environment import StateLoss
 from oneleader.spec.own_quorum import find_local_quorum
@@ -138,8 +139,8 @@ def _emit_crash_gone(context: EmitContext, goals: Goals) -> Iterator[str]:
             masks = merge_masks(block_masks(block) for name, block in layout.blocks.items() if name != "led")
             crash += f"    if (phase == CUT_OFF) {{ {emit_clear_masks('y', masks)} }}\n"
         erase = emit_erase_call(kind, StateLoss.DISK if goals.elects else StateLoss.MEMORY)
-        crash += f"{erase}\n    set_{kind.name}___up(y, 0); }}\n"
-        heal = f"    set_{kind.name}___side({row}, 0);\n" if context.layout.has_sides else ""
+        crash += f"{erase}\n    set_{kind_name(kind.name)}___up(y, 0); }}\n"
+        heal = f"    set_{kind_name(kind.name)}___side({row}, 0);\n" if context.layout.has_sides else ""
         yield context.emit_process_loop(index, emit_if(context.layout.has_crash, crash) + heal)
         first += context.model.sizes[index]
 
@@ -153,7 +154,7 @@ def _emit_election_goals(emission: EmitContext) -> str:
     context = replace(emission.context("rows"), kind=leader.kind)
     history = emission.layout.rows[index].blocks["led"]
     later, least = emit_has_led_above(history, row, "token"), emit_has_led_above(history, row, "token - 1")
-    up = f"{leader.kind}___up({row})"
+    up = f"{kind_name(leader.kind)}___up({row})"
     lines = []
     for number, test in enumerate((f"!({least})", f"!({later})")):
         body = (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.labels import RECOVER, ActionKind
+from oneleader.modelcheck.native.values import kind_name
 
 
 def run(
@@ -18,7 +19,7 @@ def run(
     function = context.function(kind, name)
     label = f"LABEL({_emit_label(context, kind, name, step)});"
     if function is None:
-        return f"{label} commit_{kind}(w, from, {base}, me, y, nothing, {step});"
+        return f"{label} commit_{kind_name(kind)}(w, from, {base}, me, y, nothing, {step});"
     extra = "".join(f", {argument}" for argument in arguments)
     return f"{label} {function.name}(w, from, {base}, y, me, {step}{extra});"
 

@@ -14,7 +14,7 @@ from oneleader.modelcheck.native.expressions import Context, emit_expression, em
 from oneleader.modelcheck.native.parameters import emit_capacity, emit_number
 from oneleader.modelcheck.native.rows import emit_set_bit, flat_cell
 from oneleader.modelcheck.native.state_layout import Layout, UnsupportedModelError
-from oneleader.modelcheck.native.values import c_type, emit_none, fresh_name, local_name, to_code
+from oneleader.modelcheck.native.values import c_type, emit_none, field_name, fresh_name, kind_name, local_name, to_code
 from oneleader.modelcheck.semantics.model import Model
 from oneleader.spec import protocol as ir
 from oneleader.spec.immutable import immutable
@@ -132,9 +132,9 @@ def _emit_statement(statement: ir.Statement, emitter: Emitter, point: int) -> st
         case ir.Broadcast():
             return f"{_emit_broadcast(statement, emitter)} {take(point)}"
         case ir.Reset():
-            return f"set_{emitter.kind.name}___armed_{statement.timer}(y, 1); {take(point)}"
+            return f"set_{kind_name(emitter.kind.name)}___armed_{statement.timer}(y, 1); {take(point)}"
         case ir.Stop():
-            return f"set_{emitter.kind.name}___armed_{statement.timer}(y, 0); {take(point)}"
+            return f"set_{kind_name(emitter.kind.name)}___armed_{statement.timer}(y, 0); {take(point)}"
         case ir.Let():
             return _emit_let(statement.local, statement.value, emitter)
         case ir.For():
@@ -289,7 +289,7 @@ def _emit_enqueue(message: str, codes: list[str], receiver: str, emitter: Emitte
     for position, code in enumerate(codes):
         size = emit_number(emitter.layout.argument_size(sending.message, position))
         index = f"({index}) * {size} + (uint64_t)({code})"
-    return f"overflow |= !put_{emitter.kind.name}___{kind}(y, {receiver}, {emit_number(first)} + {index});"
+    return f"overflow |= !put_{kind_name(emitter.kind.name)}___{kind}(y, {receiver}, {emit_number(first)} + {index});"
 
 
 def _emit_broadcast(statement: ir.Broadcast, emitter: Emitter) -> str:
@@ -377,7 +377,7 @@ def emit_event_function(function: EventFunction, emitter: Emitter) -> str:
     lines += [
         "done: __attribute__((unused));",
         f"{channel}    if (beyond >= 0) {ending.beyond.format(bound='(uint32_t)beyond')}",
-        f"    {ending.ran.format(kind=kind.name)}",
+        f"    {ending.ran.format(kind=kind_name(kind.name))}",
         "failed: __attribute__((unused));",
         f"    {ending.failed}",
         "}",
@@ -398,7 +398,7 @@ def _emit_choosing_handler(
     if not handler.choices:
         return "", lambda _: ""
     chosen = tuple(choice.local for choice in handler.choices)
-    name = f"{function.name}___{position}"
+    name = f"choice{position}_{function.name}"
     match handler.event:
         case ir.OnMessage():
             event: ir.Event = replace(handler.event, parameters=(*handler.event.parameters, *chosen))
@@ -446,7 +446,7 @@ def _emit_bindings(event: ir.Event) -> Iterator[str]:
 def emit_load(variable: ir.Variable, emitter: Emitter) -> str:
     """Return a C declaration that loads a variable from row `y`."""
     type_ = variable.type
-    getter = f"{emitter.kind.name}__{variable.name}"
+    getter = field_name(emitter.kind.name, variable.name)
     name = f"v_{variable.name}"
     if isinstance(type_, MapType):
         size = emitter.layout.model.size(type_.key.kind)
@@ -467,7 +467,7 @@ def _emit_store(variable: ir.Variable, emitter: Emitter) -> str:
     A value beyond its bound ends the step, so the first such variable determines which bound is reported.
     """
     type_ = variable.type
-    name, setter = f"v_{variable.name}", f"set_{emitter.kind.name}__{variable.name}"
+    name, setter = f"v_{variable.name}", f"set_{field_name(emitter.kind.name, variable.name)}"
     place = emitter.kind.name, variable.name
     cap = emitter.layout.model.caps.variables.get(place)
     limit = _emit_limit(cap or 0, emitter.layout.model.faulty_caps.variables.get(place))

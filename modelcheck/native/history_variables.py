@@ -11,7 +11,7 @@ from oneleader.modelcheck.native.network import emit_decode_arguments
 from oneleader.modelcheck.native.parameters import emit_bits, emit_number
 from oneleader.modelcheck.native.rows import emit_mask, emit_row_address
 from oneleader.modelcheck.native.state_layout import Block, Layout, SentMessageType
-from oneleader.modelcheck.native.values import fresh_name, local_name
+from oneleader.modelcheck.native.values import fresh_name, kind_name, local_name
 from oneleader.spec.protocol import LeaderQuantification, Local, Message, MessageQuantification, Quantifier
 from oneleader.spec.types import kind_of
 
@@ -112,6 +112,7 @@ def _emit_link_loops(
     rows: str,
 ) -> str:
     index = layout.model.kind_index[message.sender]
+    link = f"{kind_name(message.sender)}___{message.receiver}"
     receiver = local_name(part.receiver)
     receivers = layout.model.size(message.receiver)
 
@@ -129,7 +130,7 @@ def _emit_link_loops(
         names = tuple(local_name(parameter) for parameter in parameters)
         return (
             f"        for (int64_t {at} = {first}; {at} < {channel} && {loop.goes_on}; {at}++) {{\n"
-            f"            const uint64_t {code} = cell_{message.sender}___{message.receiver}(row, {receiver}, {at});\n"
+            f"            const uint64_t {code} = cell_{link}(row, {receiver}, {at});\n"
             f"            if ({code} < {low} || {code} >= {low} + {count}{same}) continue;\n"
             "            "
             f"{emit_decode_arguments(layout, layout.model.protocol.message(of), f'({code} - {low})', names)}\n"

@@ -8,7 +8,7 @@ from oneleader.modelcheck.native.parameters import emit_if, emit_number
 from oneleader.modelcheck.native.rows import emit_row_address, get, put
 from oneleader.modelcheck.native.source import read_c_source
 from oneleader.modelcheck.native.state_layout import Layout
-from oneleader.modelcheck.native.values import c_type, from_code
+from oneleader.modelcheck.native.values import c_type, from_code, kind_name
 from oneleader.spec.protocol import Message
 
 
@@ -29,7 +29,7 @@ def emit_partition_helpers(layout: Layout) -> Iterator[str]:
     """Yield the C helpers for partitions, which are stored as the set of processes cut off from the first process."""
     if not layout.has_sides:
         return
-    names = [kind.name for kind in layout.model.protocol.kinds]
+    names = [kind_name(kind.name) for kind in layout.model.protocol.kinds]
     kind_rows = [
         (name, emit_row_address(layout, i, "k", "rows"), layout.model.sizes[i]) for i, name in enumerate(names)
     ]
@@ -63,7 +63,7 @@ def emit_link_helpers(layout: Layout) -> Iterator[str]:
             block = row.blocks.get(f"link_{receiver.name}")
             if block is None:
                 continue
-            name = f"{kind.name}___{receiver.name}"
+            name = f"{kind_name(kind.name)}___{receiver.name}"
             channel = emit_number(model.channel)
             cell = f"to * {channel} + i"
             yield (
@@ -92,10 +92,10 @@ def emit_drop_undeliverable(layout: Layout) -> str:
             to, row = emit_row_address(layout, other, "to", "rows"), emit_row_address(layout, index, "j", "rows")
             lines.append(
                 f"    for (int64_t to = 0; to < {model.sizes[other]}; to++)\n"
-                f"        if (!{receiver.name}___up({to}))\n"
+                f"        if (!{kind_name(receiver.name)}___up({to}))\n"
                 f"            for (int64_t j = 0; j < {model.sizes[index]}; j++)\n"
                 f"                for (int64_t i = 0; i < {emit_number(model.channel)}; i++)\n"
-                f"                    put_cell_{kind.name}___{receiver.name}({row}, to, i, 0);"
+                f"                    put_cell_{kind_name(kind.name)}___{receiver.name}({row}, to, i, 0);"
             )
     body = emit_if(layout.has_crash, "\n".join(lines))
     return (

@@ -11,6 +11,7 @@ from oneleader.modelcheck.analysis.reductions import Reductions
 from oneleader.modelcheck.native.parameters import emit_bits, emit_capacity, emit_each, emit_if, emit_number, emit_table
 from oneleader.modelcheck.native.rows import block_masks, emit_row_address, get
 from oneleader.modelcheck.native.state_layout import EMPTY_BLOCK, Block, Layout, SentMessageType, encode
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.modelcheck.semantics.model import Name, Packet
 from oneleader.spec.protocol import ProcessKind
 from oneleader.spec.types import MapType
@@ -25,12 +26,14 @@ def emit_reductions(layout: Layout, reductions: Reductions) -> Iterator[str]:
     kinds = layout.model.protocol.kinds
     for index, kind in enumerate(kinds):
         resets = _emit_settle(layout, index, kind, reductions)
-        yield f"static inline void settle_{kind.name}(uint64_t *row)\n{{\n    (void)row;\n{resets}\n}}"
+        yield f"static inline void settle_{kind_name(kind.name)}(uint64_t *row)\n{{\n    (void)row;\n{resets}\n}}"
     yield f"static void forget(uint64_t *rows)\n{{\n    (void)rows;\n{_emit_forget(layout, reductions.messages)}\n}}"
     lines = []
     for index, kind in enumerate(kinds):
         row = emit_row_address(layout, index, "i", "rows")
-        lines.append(f"    for (int i = 0; i < {layout.model.sizes[index]}; i++)\n        settle_{kind.name}({row});")
+        lines.append(
+            f"    for (int i = 0; i < {layout.model.sizes[index]}; i++)\n        settle_{kind_name(kind.name)}({row});"
+        )
     yield "static void settle_all(uint64_t *rows)\n{\n" + "\n".join(lines) + "\n    forget(rows);\n}"
 
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from oneleader.modelcheck.native.parameters import emit_bits, emit_each, emit_if, emit_number
 from oneleader.modelcheck.native.state_layout import WORD_BITS, Block, Layout
-from oneleader.modelcheck.native.values import c_type, from_code, to_code
+from oneleader.modelcheck.native.values import c_type, field_name, from_code, kind_name, to_code
 from oneleader.spec.types import MapType, Type
 
 
@@ -109,7 +109,7 @@ def flat_cell(block: Block, indices: list[str]) -> str:
 def emit_accessors(layout: Layout) -> Iterator[str]:
     """Yield the C getters and setters of all fields.
 
-    They are named `KIND__VARIABLE` and `set_KIND__VARIABLE`, and take a key for maps. Flags use `KIND___FLAG`.
+    They are named `KIND_var_NAME` and `set_KIND_var_NAME`, and take a key for maps. Flags use `KIND___FLAG`.
     """
     for kind, row in zip(layout.model.protocol.kinds, layout.rows, strict=False):
         for variable in kind.variables:
@@ -120,7 +120,7 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
                 type_ = type_.value
                 key, cell = ", int64_t key", "key"
             block = row.blocks[f"var_{variable.name}"]
-            name = f"{kind.name}__{variable.name}"
+            name = field_name(kind.name, variable.name)
             yield (
                 f"static inline {c_type(type_)} {name}(const uint64_t *row{key})\n"
                 f"{{ return {from_code(type_, get(block, 'row', cell))}; }}"
@@ -130,17 +130,18 @@ def emit_accessors(layout: Layout) -> Iterator[str]:
                 f"{{ {put(block, 'row', to_code(type_, 'value'), cell)} }}"
             )
         # These are the values of flags without a bit. Such a timer is armed whenever its process is up.
-        defaults = {"up": "1", "side": "0"} | {f"armed_{timer.name}": f"{kind.name}___up(row)" for timer in kind.timers}
+        is_up = f"{kind_name(kind.name)}___up(row)"
+        defaults = {"up": "1", "side": "0"} | {f"armed_{timer.name}": is_up for timer in kind.timers}
         for flag, default in defaults.items():
             block = row.get_block(flag)
             has_bit = flag in row.blocks
             read = emit_if(has_bit, f"return (int64_t){get(block, 'row')};")
             yield (
-                f"static inline int64_t {kind.name}___{flag}(const uint64_t *row)\n"
+                f"static inline int64_t {kind_name(kind.name)}___{flag}(const uint64_t *row)\n"
                 f"{{ (void)row; {read} return {default}; }}"
             )
             yield (
-                f"static inline void set_{kind.name}___{flag}(uint64_t *row, int64_t value)\n"
+                f"static inline void set_{kind_name(kind.name)}___{flag}(uint64_t *row, int64_t value)\n"
                 f"{{ (void)row; (void)value; {emit_if(has_bit, put(block, 'row', 'value'))} }}"
             )
 

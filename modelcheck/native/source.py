@@ -38,9 +38,10 @@ def declare_functions(library: ctypes.CDLL, name: str) -> None:
 def read_c_source(name: str, words: Mapping[str, object] | None = None) -> str:
     """Return the text of a C file, with each key of `words` replaced by its value."""
     text = _read(name)
-    for word, replacement in (words or {}).items():
-        text = text.replace(word, str(replacement))
-    return text
+    if not words:
+        return text
+    # A single pass leaves the values intact, which contain names from the spec.
+    return re.sub("|".join(map(re.escape, words)), lambda match: str(words[match[0]]), text)
 
 
 @cache

@@ -10,7 +10,7 @@ from oneleader.modelcheck.native.flags import is_able
 from oneleader.modelcheck.native.handler_calls import run
 from oneleader.modelcheck.native.parameters import emit_capacity
 from oneleader.modelcheck.native.time import emit_tick_step, may_fire
-from oneleader.modelcheck.native.values import c_type, from_code
+from oneleader.modelcheck.native.values import c_type, from_code, kind_name
 from oneleader.modelcheck.native.world import emit_fault_steps
 from oneleader.spec.protocol import OnAction, OnInput, ProcessKind
 from oneleader.spec.types import count_of
@@ -68,7 +68,7 @@ def _emit_timeouts(context: EmitContext, index: int, kind: ProcessKind) -> Itera
     row = context.row(index, "me", "from")
     copy_row = context.copy_row(index)
     for timer in kind.timers:
-        armed = f"{kind.name}___armed_{timer.name}"
+        armed = f"{kind_name(kind.name)}___armed_{timer.name}"
         due = f"{armed}({row}) && {may_fire(context, kind, timer.name, row)}"
         fire = run(context, index, f"timeout_{timer.name}", "from")
         yield f"    if ({due}) {{ {copy_row} set_{armed}(y, 0); {fire} }}"

@@ -22,6 +22,7 @@ from oneleader.modelcheck.native.state_layout import (
     ProcessCode,
     Row,
 )
+from oneleader.modelcheck.native.values import kind_name
 from oneleader.spec.types import OptionType, ProcessType, SetType
 
 
@@ -135,7 +136,7 @@ def emit_exchanges(layout: Layout) -> Iterator[str]:
         kind = model.protocol.kinds[index].name
         size = model.sizes[index]
         pairs = sorted(combinations(range(size), 2), key=lambda pair: pair_number(*pair))
-        body = [f"static inline void exchange_{kind}(uint64_t *rows, uint32_t a, uint32_t b)", "{"]
+        body = [f"static inline void exchange_{kind_name(kind)}(uint64_t *rows, uint32_t a, uint32_t b)", "{"]
         body += ["    const uint32_t pair = b * (b - 1) / 2 + a;", "    (void)pair;"]
         for other, row in enumerate(layout.rows[:-1]):
             body.append(f"    for (int64_t process = 0; process < {model.sizes[other]}; process++) {{")
@@ -212,15 +213,13 @@ def _emit_recoding_table(layout: Layout, content: MessageCode, kind: str, pairs:
 
 def _emit_recode(layout: Layout, block: Block, table: str) -> Iterator[str]:
     assert isinstance(block.content, MessageCode)
-    sender, receiver = block.content.sender, block.content.receiver
+    receiver = block.content.receiver
+    link = f"{kind_name(block.content.sender)}___{receiver}"
     channel = emit_number(layout.model.channel)
     yield f"for (int to = 0; to < {layout.model.size(receiver)}; to++) {{"
-    yield (
-        f"    for (int i = 0; i < {channel}; i++) "
-        f"put_cell_{sender}___{receiver}(row, to, i, {table}[cell_{sender}___{receiver}(row, to, i)]);"
-    )
+    yield f"    for (int i = 0; i < {channel}; i++) put_cell_{link}(row, to, i, {table}[cell_{link}(row, to, i)]);"
     if layout.model.network.reordering:
-        yield f"    sort_link_{sender}___{receiver}(row, to);"
+        yield f"    sort_link_{link}(row, to);"
     yield "}"
 
 
@@ -339,13 +338,13 @@ def emit_signatures(layout: Layout) -> Iterator[str]:
         for other in symmetric_kinds(layout):
             parts = _emit_references(layout, row, kinds[other].name)
             yield (
-                f"static inline uint64_t about_{kinds[index].name}___{kinds[other].name}"
+                f"static inline uint64_t about_{kind_name(kinds[index].name)}___{kind_name(kinds[other].name)}"
                 "(const uint64_t *row, uint64_t i)\n{\n    uint64_t h = 0;\n"
                 + "".join(parts)
                 + "    (void)row; (void)i;\n    return h;\n}"
             )
     for index, row in enumerate(layout.rows[:-1]):
-        name = kinds[index].name
+        name = kind_name(kinds[index].name)
         lines = [f"    uint64_t h = {'i + 1' if index not in symmetric_kinds(layout) else '0'};"]
         lines.append(
             emit_mask_loop(

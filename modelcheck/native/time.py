@@ -11,6 +11,7 @@ from oneleader.modelcheck.native.emit_context import EmitContext
 from oneleader.modelcheck.native.flags import emit_flag_test, is_able
 from oneleader.modelcheck.native.labels import TICK, ActionKind
 from oneleader.modelcheck.native.parameters import emit_bits, emit_number
+from oneleader.modelcheck.native.values import field_name, kind_name
 from oneleader.spec.environment import Flag
 from oneleader.spec.protocol import Clocks, PauseClock, ProcessKind, TimerClock
 
@@ -19,7 +20,7 @@ def may_fire(context: EmitContext, kind: ProcessKind, timer: str, row: str) -> s
     """Return a C condition that tests whether an armed timer has run for at least its minimum duration."""
     clocks = context.model.protocol.clocks
     clock = clocks.timer(kind.name, timer) if clocks is not None else None
-    return "1" if clock is None else f"{kind.name}__{clock.variable}({row}) >= {clock.shortest}"
+    return "1" if clock is None else f"{field_name(kind.name, clock.variable)}({row}) >= {clock.shortest}"
 
 
 def emit_advance_clocks(context: EmitContext, clocks: Clocks) -> str:
@@ -52,11 +53,12 @@ def emit_tick_step(context: EmitContext) -> Iterator[str]:
 def _emit_advance_pause(context: EmitContext, pause: PauseClock) -> str:
     index = context.model.kind_index[pause.kind]
     row = context.row(index, "me", "rows")
-    lasted = f"{pause.kind}__{pause.lasted}"
+    assert pause.lasted is not None
+    lasted = field_name(pause.kind, pause.lasted)
     return context.emit_process_loop(
         index,
         f"""
-        if (!{pause.kind}__{pause.variable}({row})) continue;
+        if (!{field_name(pause.kind, pause.variable)}({row})) continue;
         if ({lasted}({row}) == {pause.longest}) {{ may = 0; break; }}
         set_{lasted}({row}, {lasted}({row}) + 1);""",
     )
@@ -65,7 +67,7 @@ def _emit_advance_pause(context: EmitContext, pause: PauseClock) -> str:
 def _emit_advance_timer(context: EmitContext, clock: TimerClock) -> str:
     index = context.model.kind_index[clock.kind]
     row = context.row(index, "me", "rows")
-    name = f"{clock.kind}__{clock.variable}"
+    name = field_name(clock.kind, clock.variable)
     paused = emit_flag_test(context, context.model.protocol.kinds[index], Flag.PAUSED, row)
     return context.emit_process_loop(
         index,
@@ -88,9 +90,10 @@ def _emit_age_messages(context: EmitContext, delay: int) -> Iterator[str]:
             ranges = context.layout.code_ranges(sending.name, receiving.name)
             if not ranges:
                 continue
-            link = f"{sending.name}___{receiving.name}"
+            link = f"{kind_name(sending.name)}___{receiving.name}"
             row = context.row(sender, "j", "rows")
-            sides = f"{receiving.name}___side({to}) == {sending.name}___side({context.row(sender, 'j', 'from')})"
+            origin = context.row(sender, "j", "from")
+            sides = f"{kind_name(receiving.name)}___side({to}) == {kind_name(sending.name)}___side({origin})"
             first = "".join(
                 f"code < {emit_bits(start + count)} ? {emit_bits(start)} : " for _, start, count in ranges[:-1]
             )

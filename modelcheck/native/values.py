@@ -46,6 +46,16 @@ def local_name(local: Local) -> str:
     return f"l{local.identity}"
 
 
+def kind_name(kind: str) -> str:
+    """Return the part of a C identifier that names a process type. Its length prefix prevents collisions."""
+    return f"k{len(kind)}{kind}"
+
+
+def field_name(kind: str, variable: str) -> str:
+    """Return the name of the C function that reads a variable. With the prefix `set_`, it names the setter."""
+    return f"{kind_name(kind)}_var_{variable}"
+
+
 def fresh_name(prefix: str) -> str:
     """Return a C identifier that is unique since the last call of `restart_names`."""
     return f"{prefix}{next(_names.numbers)}"

@@ -12,7 +12,7 @@ from oneleader.modelcheck.native.labels import HEAL, ActionKind
 from oneleader.modelcheck.native.parameters import emit_bits, emit_if, emit_number
 from oneleader.modelcheck.native.rows import get
 from oneleader.modelcheck.native.source import read_c_source
-from oneleader.modelcheck.native.values import emit_constant
+from oneleader.modelcheck.native.values import emit_constant, field_name, kind_name
 from oneleader.spec.environment import RECOVERY, RESUMPTION, NetworkStep, ProcessStep, StateLoss
 from oneleader.spec.protocol import Fault, ProcessKind, Variable
 from oneleader.spec.types import MapType
@@ -86,7 +86,7 @@ def _emit_process_step(context: EmitContext, index: int, kind: ProcessKind, step
 
 def emit_erase_call(kind: ProcessKind, what: StateLoss) -> str:
     """Return a C statement that erases the volatile state, or all state, of the process in row `y`."""
-    return "" if what is StateLoss.NOTHING else f"{kind.name}___forget_{what.name.lower()}(y);"
+    return "" if what is StateLoss.NOTHING else f"{kind_name(kind.name)}___forget_{what.name.lower()}(y);"
 
 
 def emit_erase_functions(context: EmitContext) -> Iterator[str]:
@@ -96,14 +96,14 @@ def emit_erase_functions(context: EmitContext) -> Iterator[str]:
             lost = [v for v in kind.variables if not v.survives(disk_loss=loss is StateLoss.DISK)]
             lines = [
                 *(_emit_reset(context, kind, variable) for variable in lost),
-                *(f"set_{kind.name}___armed_{timer.name}(y, 0);" for timer in kind.timers),
+                *(f"set_{kind_name(kind.name)}___armed_{timer.name}(y, 0);" for timer in kind.timers),
             ]
-            head = f"static inline void {kind.name}___forget_{loss.name.lower()}(uint64_t *y)"
+            head = f"static inline void {kind_name(kind.name)}___forget_{loss.name.lower()}(uint64_t *y)"
             yield head + "\n{\n    (void)y;\n" + "".join(f"    {line}\n" for line in lines) + "}"
 
 
 def _emit_reset(context: EmitContext, kind: ProcessKind, variable: Variable) -> str:
-    type_, setter = variable.type, f"set_{kind.name}__{variable.name}"
+    type_, setter = variable.type, f"set_{field_name(kind.name, variable.name)}"
     if isinstance(type_, MapType):
         value = emit_constant(variable.initial, type_.value)
         return f"for (int64_t key = 0; key < {context.model.size(type_.key.kind)}; key++) {setter}(y, key, {value});"
@@ -122,8 +122,8 @@ def emit_partition_functions(context: EmitContext) -> Iterator[str]:
         row = context.row(index, "k", "rows")
         size = context.model.sizes[index]
         loop = f"    for (int k = 0; k < {size}; k++)\n        "
-        read.append(f"{loop}cut |= (uint64_t){kind.name}___side({row}) << ({first} + k);")
-        write.append(f"{loop}set_{kind.name}___side({row}, (int64_t)(cut >> ({first} + k) & 1));")
+        read.append(f"{loop}cut |= (uint64_t){kind_name(kind.name)}___side({row}) << ({first} + k);")
+        write.append(f"{loop}set_{kind_name(kind.name)}___side({row}, (int64_t)(cut >> ({first} + k) & 1));")
         first += size
     reads, writes = "\n".join(read), "\n".join(write)
     yield f"""
