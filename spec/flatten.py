@@ -155,7 +155,7 @@ def flatten_expression(tree: syntax.Expression, context: Context, names: Names) 
         case Binary(("in" | "not in") as operator, element, syntax.SetLiteral(others, _), span) if others:
             if infer_shape(element, context, names) is None and _infer_tuple_shape(element) is None:
                 return tree
-            disjunction: syntax.Expression = Binary("==", element, others[0], span)
+            disjunction = _flatten_comparison(Binary("==", element, others[0], span), context, names)
             for other in others[1:]:
                 disjunction = Binary("or", disjunction, Binary("==", element, other, span), span)
             return syntax.Unary("not", disjunction, span) if operator == "not in" else disjunction

@@ -74,6 +74,10 @@ def test_compound_expression_expands_to_field_expressions(written: str, meant: s
     assert value(written).startswith(meant)
 
 
+def test_list_of_one_record_means_equality() -> None:
+    assert value("b in {c}") == value("b == c")
+
+
 def test_compound_assignment_updates_all_fields() -> None:
     assert assigned("b := (b.round + 1, self)") == ["Assign b_owner", "Assign b_round"]
     assert assigned("log := append(log, n)") == ["Assign log_1", "Assign log_2", "Assign log_size"]
