@@ -10,7 +10,7 @@ from oneleader.spec.definitions import walk_with_definitions
 from oneleader.spec.expressions import check_expression, check_value, run_all_checks
 from oneleader.spec.flatten import extract_parts, find_literal_key, infer_shape
 from oneleader.spec.names import AlreadyReportedError, Context, Names
-from oneleader.spec.protocol import Assign, Let, Read, Statement
+from oneleader.spec.protocol import Assign, Expression, Let, Read, Statement
 from oneleader.spec.syntax import Word
 from oneleader.spec.types import MapType
 
@@ -94,23 +94,27 @@ def _sequence_assignments(
 ) -> tuple[tuple[Statement, ...], Context]:
     """Turn simultaneous assignments into an equivalent sequence.
 
-    A value that reads a part that is assigned earlier in the sequence is first saved in a `let`.
+    A key or a value that reads a part that is assigned earlier in the sequence is first saved in a `let`.
     """
     # The first part of a list is its size, on which the new entries depend, so assign it last.
     assigned = [*assigned[1:], assigned[0]]
     temporaries: list[Let] = []
-    for position, later in enumerate(assigned):
+
+    def save(value: Expression, name: str, position: int) -> Expression:
+        nonlocal context
         changed = {earlier.variable for earlier in assigned[:position]}
-        if any(
-            isinstance(node, Read) and node.variable in changed for node in walk_with_definitions(later.value, names)
-        ):
-            name = f"next_{later.variable}"
-            while name in context.locals:
-                name += "_"
-            local = names.create_local(Word(name, later.span), later.value.type)
-            context = context.with_local(local)
-            temporaries.append(Let(local, later.value, later.span))
-            assigned[position] = Assign(later.variable, later.key, local, later.span)
+        if not any(isinstance(node, Read) and node.variable in changed for node in walk_with_definitions(value, names)):
+            return value
+        while name in context.locals:
+            name += "_"
+        local = names.create_local(Word(name, assigned[position].span), value.type)
+        context = context.with_local(local)
+        temporaries.append(Let(local, value, assigned[position].span))
+        return local
+
+    for position, later in enumerate(assigned):
+        key = None if later.key is None else save(later.key, f"key_{later.variable}", position)
+        assigned[position] = replace(later, key=key, value=save(later.value, f"next_{later.variable}", position))
     return (*temporaries, *assigned), context
 
 

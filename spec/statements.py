@@ -273,7 +273,7 @@ def _is_loop_variable(expression: ir.Expression, variable: ir.Local) -> bool:
 def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Names) -> list[ir.Read]:
     """Return the variable reads in `expression`, except for map entries keyed by the loop variable."""
     if isinstance(expression, ir.Entry) and _is_loop_variable(expression.key, variable):
-        return []
+        return _find_selecting_reads(expression.map, variable, names)
     if isinstance(expression, ir.Read):
         return [expression]
     reads = [read for child in iter_subexpressions(expression) for read in _find_shared_reads(child, variable, names)]
@@ -283,3 +283,17 @@ def _find_shared_reads(expression: ir.Expression, variable: ir.Local, names: Nam
         else []
     )
     return reads + definition_reads
+
+
+def _find_selecting_reads(table: ir.Expression, variable: ir.Local, names: Names) -> list[ir.Read]:
+    """Return the shared reads that decide which map an expression stands for."""
+    if isinstance(table, ir.Conditional):
+        maps, others = [table.yes, table.no], [table.condition]
+    elif isinstance(table, ir.Apply):
+        maps, others = [names.definitions[table.definition].body], list(table.arguments)
+    else:
+        return []
+    return [
+        *(read for item in maps for read in _find_selecting_reads(item, variable, names)),
+        *(read for item in others for read in _find_shared_reads(item, variable, names)),
+    ]
