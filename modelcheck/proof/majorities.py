@@ -24,7 +24,14 @@ from oneleader.spec.definitions import build_majority
 from oneleader.spec.own_quorum import QUORUM
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.source import NOWHERE
-from oneleader.spec.traversal import find_nodes, find_reads, inline_definitions, transform_tree, walk_nodes
+from oneleader.spec.traversal import (
+    find_nodes,
+    find_reads,
+    inline_definitions,
+    transform_tree,
+    walk_nodes,
+    walk_with_callees,
+)
 from oneleader.spec.types import BOOL, SetType, is_number
 
 PARAMETER_IDENTITY = -4000
@@ -51,7 +58,7 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
             if test is None or not is_declared(test):
                 return node
             # Inlining drops an unused argument, but a step property applies whenever a variable in its text changes.
-            return test if find_reads(protocol, test) == find_reads(protocol, node) else node
+            return test if _find_inputs(protocol, test) == _find_inputs(protocol, node) else node
 
         rewritten: CodeT = transform_tree(code, rewrite_test)
         return rewritten
@@ -66,6 +73,12 @@ def rewrite_majorities(protocol: Protocol) -> Protocol:
         handlers=tuple(rewrite(item, item.kind) for item in protocol.handlers),
         procedures=tuple(rewrite(item, item.kind) for item in protocol.procedures),
     )
+
+
+def _find_inputs(protocol: Protocol, code: object) -> set[object]:
+    """Return what some code reads, including the clocks, which have not become variables yet."""
+    clocks = (node for node in walk_with_callees(protocol, code) if isinstance(node, ir.ElapsedTicks | ir.IsPaused))
+    return {*find_reads(protocol, code), *((node.process.type, getattr(node, "timer", None)) for node in clocks)}
 
 
 def declare_majorities(protocol: Protocol) -> Protocol:

@@ -22,7 +22,7 @@ from oneleader.spec.traversal import (
     walk_expression,
     walk_with_callees,
 )
-from oneleader.spec.types import BOOL, NAT, EnumType, IntType, NatType, OptionType, kind_of
+from oneleader.spec.types import BOOL, NAT, EnumType, IntType, NatType, OptionType, in_range, kind_of
 
 
 @immutable
@@ -162,10 +162,12 @@ def increments(protocol: Protocol, counter: VoteCounter, code: object) -> bool:
 
 def can_be_set(protocol: Protocol, counter: VoteCounter) -> bool:
     """Return whether a counter starts at 0, and is only ever incremented or reset to 0 or 1, or else is a countdown."""
-    return protocol.kind(counter.kind).variable(counter.variable).initial == 0 and all(
+    declared = protocol.kind(counter.kind).variable(counter.variable)
+    resets = (0, 1) if in_range(1, declared.type) else (0,)
+    return declared.initial == 0 and all(
         counter.countdown is not None
         or is_increment(counter, item)
-        or (isinstance(item.value, ir.Constant) and item.value.value in (0, 1))
+        or (isinstance(item.value, ir.Constant) and item.value.value in resets)
         for item in list_assignments(protocol, counter, list_routines(protocol, counter))
     )
 

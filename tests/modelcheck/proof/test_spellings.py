@@ -255,14 +255,17 @@ def test_one_test_may_count_two_process_types():
     assert prove(declare_majorities(protocol), ProofOptions((None,), search=False, seconds=60.0)).proved
 
 
-def test_step_property_still_applies_when_an_unused_argument_changes():
-    text = """protocol unused_argument
+@pytest.mark.parametrize("argument", ["flag", "paused(self)"])
+def test_step_property_still_applies_when_an_unused_argument_changes(argument):
+    text = f"""protocol unused_argument
 process node:
-    votes: set of node = {}
+    votes: set of node = {{}}
     flag: bool = false
+timed: tick 1 s
+faults: pause
 define wins(n: nat, unused: bool): 2 * n > size(node)
 action flip: flag := not flag
-step claim: wins(size(votes), flag)
+step claim: wins(size(votes), {argument})
 safety has_quorum: quorum(node)
 """
     assert prove(api.parse(text), ProofOptions((3,), search=False, seconds=60.0)).unproved == ("claim",)

@@ -219,6 +219,11 @@ def test_a_guarded_countdown_beside_a_set_of_voters_stays_a_number():
     assert [needs_rewriting(protocol, *find_counters(protocol)) for protocol in protocols] == [True, False]
 
 
+def test_a_reset_outside_the_range_of_a_counter_does_not_become_a_set():
+    protocol = api.parse(edit(specs.SMALL_RANGE, ("int 0..5", "int -1..0"), ("votes := 0", "votes := 1")))
+    assert rewrite_counters(protocol, Rewriting(find_counters(protocol), ())) is None
+
+
 def test_a_term_is_not_a_counter():
     assert [counter.name for counter in find_counters(api.parse(specs.PRE_VOTE))] == ["node.willing", "node.votes"]
 
