@@ -9,17 +9,20 @@ import pytest
 
 from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.base.scheduler import Strategy
+from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.as_text import describe_proof
-from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions, make_setting
+from oneleader.modelcheck.proof.attempts import Attempts, ProofOptions, make_proof, make_setting
 from oneleader.modelcheck.proof.certificate.recheck import TRUSTS_MEMBERSHIP
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.changing_members import changes_members, try_theorem
 from oneleader.modelcheck.proof.layers.membership_roles import StampedMessage, find_membership_roles
 from oneleader.modelcheck.proof.layers.membership_theorem import MEMBERSHIP_THEOREM, THEOREM_TEXT
 from oneleader.modelcheck.proof.layers.roles import UnmetError
+from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
-from oneleader.modelcheck.proof.size_problem import SizeProblem
+from oneleader.modelcheck.proof.size_problem import SizeProblem, SizeProof
 from oneleader.modelcheck.proof.solvers import UNSAT, z3_answers
 from oneleader.spec.builtin import list_builtin_specs
 
@@ -167,6 +170,20 @@ def test_one_leader_per_term_is_reported_although_other_properties_stay_open():
     assert "one_leader_per_token" not in proof.not_decided
     assert {"quorums_overlap", "leader_holds_quorum"} <= set(proof.not_decided)
     assert THEOREM_TEXT in " ".join(" ".join(describe_proof(proof, None, 0.0, ())).split())
+
+
+@pytest.mark.parametrize("is_weaker", [False, True])
+def test_proof_from_the_theorem_is_not_claimed_for_a_weaker_network(is_weaker, monkeypatch):
+    def fail_after_theorem(attempts, run):
+        protocol, assumptions = attempts.protocol, attempts.assumptions
+        attempts.reduced = make_proof(protocol, (), (), assumptions)
+        network = WEAKEST_NETWORK if is_weaker else assumptions.network
+        return make_proof(protocol, (), (SizeProof(3, "3 nodes", (), "open"),), replace(assumptions, network=network))
+
+    monkeypatch.setattr(driver, "_plan_induction", lambda *_: [Strategy("failing", fail_after_theorem)])
+    proof = prove(api.parse(SPECS["members"]), replace(PATIENT, network=replace(WEAKEST_NETWORK, duplication=False)))
+    assert not proof.proved
+    assert (proof.reduced is None) is is_weaker
 
 
 @pytest.mark.slow

@@ -2,11 +2,15 @@
 
 import json
 import shutil
+from dataclasses import replace
 
 import pytest
 
 from oneleader import api
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof import prove as driver
 from oneleader.modelcheck.proof.certificate.write import digest, render_report
+from oneleader.modelcheck.proof.counters.prove import prove_with_counters
 from tests.modelcheck.proof.counters import specs
 from tests.support.commands import run_cli
 
@@ -94,6 +98,19 @@ def test_a_deciding_counter_with_a_range_is_rewritten_only_once():
     result = prove(text, sizes=[3, "any"], recovery_seconds=0.01, progress=lines.append)
     assert [size["proved"] for size in result.to_json()["sizes"]] == [True, False]
     assert sum(line.startswith("3 nodes: ") and "obligations" in line for line in lines) == 1
+
+
+def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original():
+    """The proof that no sender is counted twice may not cover its sizes."""
+
+    def prove_partly(protocol, options, run):
+        proof = driver.prove(protocol, options, run)
+        return replace(proof, reduced=proof)
+
+    options = driver.ProofOptions((3,), seconds=120.0, search_seconds=1800.0).start_clock()
+    proof = prove_with_counters(api.parse(specs.ONE_VOTE), options, RunContext(), prove_partly, pytest.fail)
+    assert proof.proved
+    assert proof.reduced is None
 
 
 @pytest.mark.parametrize("name", ["COUNTED_TWICE", "DUPLICATED"])
