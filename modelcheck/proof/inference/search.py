@@ -114,9 +114,13 @@ class InvariantSearch:
     def repair_invariant(self, invariant: Invariant, size: int, failed: Collection[ProofGoal]) -> Invariant | None:
         """Continue the search until the `failed` parts, or those that replace them, are also inductive at `size`."""
         exempt = frozenset((*invariant.parts, *self._backward.goals)) - frozenset(failed)
+        stage = _Stage(size, exempt)
+        repaired = self._search([stage], drops_redundant=False)
+        # A world with five processes is too slow to hold one more message.
+        if repaired is None or set(repaired.parts) != set(invariant.parts) or size > LARGER_SIZE:
+            return repaired
         # The counterexample may have been missed for its number of messages, and not that of processes.
-        # A world with five processes is too slow to hold one more.
-        return self._search([_Stage(size, exempt, PAYLOAD_SLOTS + (size <= LARGER_SIZE))], drops_redundant=False)
+        return self._search([replace(stage, slot_count=PAYLOAD_SLOTS + 1)], drops_redundant=False)
 
     def find_partial_invariant(self) -> Invariant:
         """After `find_invariant` has failed, return the inductive clauses and the properties that they do not imply."""
