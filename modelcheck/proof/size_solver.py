@@ -40,7 +40,8 @@ def prove_size(
 ) -> SizeProof:
     """Prove one size with the hypotheses in `guide`, or with all hypotheses where those are missing or insufficient.
 
-    `refuted` names the obligations and goals that are known to be false. They are not solved.
+    `refuted` names the obligations and goals that are known to be false. They are not solved, and the others get a
+    single attempt, because the size cannot be proved in any case.
     """
     unguided = {
         item.name: [
@@ -51,6 +52,9 @@ def prove_size(
     new_uses, open_goals = _solve_with_all_hypotheses(queue, size, unguided)
     open_goals |= dict.fromkeys(refuted, "sat")
     uses = {item.name: {**guide.get(item.name, {}), **new_uses.get(item.name, {})} for item in size.obligations}
+    if refuted:
+        answers = solve_obligations(queue, size, uses, open_goals, {})
+        return SizeProof(size.size, describe_sizes(size.setting), answers, "", uses)
     # With many messages, finding that a guide is insufficient takes minutes, while computing a core takes seconds.
     is_hasty = size.has_many_messages and any(guide.values())
     known: dict[str, ObligationResult] = {}
