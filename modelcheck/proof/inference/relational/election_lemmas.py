@@ -8,7 +8,7 @@ from itertools import product
 
 from oneleader.modelcheck.proof.inference.atom import conjoin_expressions, equality
 from oneleader.modelcheck.proof.inference.relational.data_flow import list_effects
-from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types
+from oneleader.modelcheck.proof.inference.relational.derived_facts import list_all_fact_types, list_collections
 from oneleader.modelcheck.proof.inference.relational.electorates import build_weakest_test
 from oneleader.modelcheck.proof.inference.relational.fact import (
     WIDE,
@@ -200,7 +200,8 @@ def _iter_appointment_lemmas(protocol: Protocol) -> Iterator[Lemma]:
         return
     roles = {name for _, name in find_reads(protocol, leader.condition)}
     effects = list_effects(protocol)
-    counted = (fact.declared_name for fact in list_fact_types(protocol) if fact.form is Form.MEMBER)
+    collections = (effect.statement for effect in list_collections(protocol))
+    counted = dict.fromkeys(item.variable for item in collections if isinstance(item, ir.Assign))
     consequences = [
         *(effect.statement for effect in effects if contains_node(effect.tests, ir.Apply)),
         *(statement for variable in counted for statement in _list_consequences(protocol, variable)),
