@@ -6,13 +6,24 @@ With three processes, a three-quarters quorum contains all of them, and many cla
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from itertools import combinations, product
 
 from oneleader.modelcheck.proof.encode.logic import BOOL, TRUE, Term, apply, conjunction, negation
 from oneleader.modelcheck.proof.encode.quorum_systems import QuorumSystem
 from oneleader.modelcheck.proof.encode.setting import Setting
+from oneleader.modelcheck.proof.majorities import PARAMETER_IDENTITY
+from oneleader.modelcheck.proof.set_sizes import match_majority_of
+from oneleader.spec import protocol as ir
+from oneleader.spec.definitions import build_majority
+from oneleader.spec.own_quorum import find_local_quorum
+from oneleader.spec.traversal import find_nodes
+from oneleader.spec.types import BOOL as BOOL_TYPE
+from oneleader.spec.types import SetType
+
+OTHER_IDENTITY = -4100
+"""The identity of the variable that ranges over the processes that must agree on their members."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,7 +48,35 @@ class AbstractQuorumSetting(Setting):
 
 def abstract_quorums(setting: Setting, singletons: frozenset[str]) -> AbstractQuorumSetting:
     values = {attribute.name: getattr(setting, attribute.name) for attribute in fields(Setting)}
+    values["protocol"] = _abstract_founders(setting.protocol)
     return AbstractQuorumSetting(**values, several=frozenset(setting.kinds) - singletons)
+
+
+def _abstract_founders(protocol: ir.Protocol) -> ir.Protocol:
+    """Turn a majority of a set that never changes into a quorum system, provided that all processes agree on the set.
+
+    A proof for any number of processes knows only that such majorities intersect, so the search must not count them.
+    """
+    own = find_local_quorum(protocol)
+    majority = match_majority_of(protocol, own.body) if own and isinstance(own.body, ir.Compare) else None
+    if (
+        own is None
+        or majority is None
+        or majority.is_negated
+        or not isinstance(members := majority.electorate, ir.Read)
+    ):
+        return protocol
+    assert isinstance(members.type, SetType)
+    is_assigned = any(item.variable == members.variable for item in find_nodes(protocol.routines, ir.Assign))
+    if is_assigned or members.process.type != members.type.of:
+        return protocol
+    other = ir.Local(OTHER_IDENTITY, "o", members.type.of)
+    agrees = ir.Compare(ir.Comparison.EQUAL, replace(members, process=other), members)
+    is_shared = ir.Quantification(ir.Quantifier.FORALL, other, ir.Everyone(members.type), agrees)
+    system = build_majority(f"majority of {members.variable}", ir.Local(PARAMETER_IDENTITY, "s", members.type))
+    body = ir.Conditional(is_shared, ir.Apply(system.name, None, (majority.counted,), BOOL_TYPE), own.body, BOOL_TYPE)
+    definitions = (replace(own, body=body) if item == own else item for item in protocol.definitions)
+    return replace(protocol, definitions=(system, *definitions))
 
 
 def list_possible_quorums(setting: Setting, system: QuorumSystem) -> list[tuple[frozenset[int], Term]]:

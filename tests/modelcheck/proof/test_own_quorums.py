@@ -4,6 +4,9 @@ from pathlib import Path
 
 import pytest
 
+from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.inference.any_quorums import abstract_quorums
+from oneleader.modelcheck.proof.inference.relational.election_lemmas import iter_quorum_lemmas
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import make_untimed_setting
@@ -12,6 +15,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check, load
 
 LEARNERS = Path(__file__).with_name("learners.elect")
+ONE_REPLY = LEARNERS.with_name("learners_with_one_reply.elect")
 CLAUSES = LEARNERS.with_suffix(".invariant").read_text(encoding="utf-8").splitlines(keepends=True)
 
 
@@ -40,6 +44,25 @@ def test_majority_of_a_stored_set_is_proved_with_the_full_invariant():
     three, any_number = prove_learners(CLAUSES)
     assert three.proved
     assert any_number.proved
+
+
+@pytest.mark.parametrize(("path", "count"), [(LEARNERS, 1), (list_builtin_specs()["members"], 0)])
+def test_search_does_not_count_a_majority_of_members_that_never_change(path, count):
+    setting = abstract_quorums(make_untimed_setting(load(path)[0], 3), frozenset())
+    assert len(setting.meeting_quorums) == count
+
+
+def test_vote_that_depends_on_the_members_is_no_appointment():
+    assert not any("was sent a vote" in lemma.role for lemma in iter_quorum_lemmas(load(ONE_REPLY)[0], ()))
+
+
+@pytest.mark.slow
+def test_first_invariant_for_a_majority_of_founders_holds_for_any_size():
+    """With three processes, one vote would make a majority, and the invariant would rely on that."""
+    lines = []
+    options = ProofOptions((3, 4, None), seconds=120.0, search_seconds=3600.0)
+    assert prove(load(ONE_REPLY)[0], options, RunContext(report=lines.append)).proved
+    assert sum(line.startswith("found a candidate") for line in lines) == 1
 
 
 @pytest.mark.slow
