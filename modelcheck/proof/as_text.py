@@ -15,7 +15,7 @@ from oneleader.modelcheck.proof.inferred_clauses import format_clauses
 from oneleader.modelcheck.proof.layers.claims import describe_claim, describe_unmet, list_assumptions
 from oneleader.modelcheck.proof.layers.guarantees import Guarantee, GuaranteeResult
 from oneleader.modelcheck.proof.layers.membership_theorem import THEOREM_TEXT
-from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice
+from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, iter_clock_advice, lacks_invariant
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.recovery.claims import ELECTION_CLAIMS, describe_recovery, summarize_recovery
 from oneleader.modelcheck.proof.recovery.schedule import ELECTION_GOALS, find_unsupported
@@ -312,7 +312,7 @@ def _list_next_steps(proof: Proof, failure: ProofFailure | None) -> Iterator[str
         if not part.is_part_proved and not part.is_searchable:
             yield "Rewrite the construct. In a sum of two variables, give one a small range, such as `int 1..2`."
             continue
-        if not part.is_part_proved and part.original.timed and (part.was_out_of_time or part.unproved):
+        if not part.is_part_proved and part.original.timed and lacks_invariant(part):
             yield from iter_clock_advice(part)
         elif not part.is_part_proved and part.was_out_of_time:
             yield "The search for an invariant ran out of time. Allow more with --search-time."

@@ -26,6 +26,11 @@ PLACEHOLDERS = (
 )
 
 
+def lacks_invariant(proof: Proof) -> bool:
+    """Return whether a proof has open goals at every size. Otherwise its invariant already describes the timers."""
+    return bool(proof.was_out_of_time or proof.unproved) and not any(size.proved for size in proof.sizes)
+
+
 def iter_clock_advice(proof: Proof) -> Iterator[str]:
     """Yield the next steps for an incomplete proof of a timed spec."""
     clocks = proof.setting(None).protocol.clocks
@@ -45,7 +50,7 @@ def iter_clock_advice(proof: Proof) -> Iterator[str]:
 
 def describe_lease_templates(proof: Proof) -> Iterator[str]:
     """Yield the section with the templates for the first group of properties that is unproved and has a lease."""
-    failed = (part for part in proof.parts if not part.is_part_proved and (part.was_out_of_time or part.unproved))
+    failed = (part for part in proof.parts if not part.is_part_proved and lacks_invariant(part))
     if templates := next(filter(None, map(format_lease_templates, failed)), ""):
         yield from format_section("Templates", [PLACEHOLDERS])
         yield ""
