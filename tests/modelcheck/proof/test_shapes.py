@@ -20,11 +20,12 @@ from oneleader.modelcheck.proof.inference.relational.lease_transfer import list_
 from oneleader.modelcheck.proof.inference.relational.round_lemmas import list_rounds
 from oneleader.modelcheck.proof.inference.search import InvariantSearch
 from oneleader.modelcheck.proof.inferred_clauses import format_clauses
-from oneleader.modelcheck.proof.lease_advice import format_lease_templates, iter_clock_advice
+from oneleader.modelcheck.proof.lease_advice import describe_lease_templates, format_lease_templates, iter_clock_advice
 from oneleader.modelcheck.proof.networks import WEAKEST_NETWORK
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
 from oneleader.modelcheck.proof.scope import resolve_assumptions
 from oneleader.modelcheck.proof.searches import make_search_settings, plan_searches
+from oneleader.modelcheck.proof.size_problem import SizeProof
 from oneleader.spec.protocol import FaultKind
 from oneleader.spec.show import show
 
@@ -55,6 +56,12 @@ BROKEN = {
     "transfer": ("(forced or known == none) and (", "forced or known == none and ("),
 }
 """For each spec, an edit that makes it unsafe."""
+STARTUP_TIMER = (
+    ("expiry: 12 s\n", "expiry: 12 s\n    timer startup: 12 s\n"),
+    ("none\n    ready := true\n", "none\n"),
+    ("server:\n    reset expiry\n", "server:\n    reset startup\n\non timeout startup:\n    ready := true\n"),
+)
+"""The edits that give `lock_server` a separate timer for its wait after a start."""
 
 
 def load(name, *edits):
@@ -94,6 +101,19 @@ def test_timers_of_equal_duration_are_not_a_pair():
 def test_clocks_of_a_process_that_may_pause_are_not_compared():
     assert not list_pairs(load("lock_server"))
     assert set(list_pairs(load("lock_server"), FaultKind.PAUSE)) == {("expiry", "asked"), ("expiry", "deadline")}
+
+
+@pytest.mark.parametrize(("seconds", "is_paired"), [(12, True), (8, False)])
+def test_wait_after_a_start_is_paired_with_a_lease_that_it_outlasts(seconds, is_paired):
+    protocol = load("lock_server", *STARTUP_TIMER, ("startup: 12 s", f"startup: {seconds} s"))
+    assert (("startup", "deadline") in list_pairs(protocol, FaultKind.PAUSE)) is is_paired
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seconds", "is_safe"), [(12, True), (6, False)])
+def test_server_with_a_startup_timer_is_proved_if_it_waits_long_enough(seconds, is_safe):
+    protocol = load("lock_server", *STARTUP_TIMER, ("startup: 12 s", f"startup: {seconds} s"))
+    assert prove(protocol, replace(PATIENT, sizes=(None if is_safe else 2,))).proved is is_safe
 
 
 def test_only_a_positive_answer_to_the_running_request_is_a_current_grant():
@@ -156,6 +176,14 @@ def test_terms_are_not_compared_with_round_numbers():
     assert {"term", "token"} in compared
     assert {"context"} in compared
     assert {"term", "context"} not in compared
+
+
+@pytest.mark.slow
+def test_templates_are_not_offered_once_the_invariant_proves_some_size():
+    (three,) = (proof := prove(load("quorum_lease"), replace(PATIENT, sizes=(3,)))).sizes
+    timed_out = SizeProof(None, "any number of nodes", (), "not finished")
+    assert any(describe_lease_templates(replace(proof, sizes=(timed_out,), was_out_of_time=True)))
+    assert not any(describe_lease_templates(replace(proof, sizes=(three, timed_out), was_out_of_time=True)))
 
 
 def test_lease_gets_no_slow_search():

@@ -7,6 +7,7 @@ promise must outlast the lease, so the clause that a proof needs is `elapsed(pro
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import lru_cache
 from itertools import permutations
 
@@ -29,7 +30,8 @@ class TimerPair:
     """A timer that outlasts another, and the numbers of ticks by which it may have started earlier.
 
     A promise may have two stages, such as a TTL and a grace period after it. Each stage then has a pair, `first` is the
-    timer of the first stage, and the offsets of the second are lower by the duration of the first.
+    timer of the first stage, and the offsets of the second are lower by the duration of the first. A grantor may
+    also wait after a start, instead of keeping the promises that it has forgotten. `first` is then their timer.
     """
 
     promise: TimerClock
@@ -55,7 +57,12 @@ def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tup
         for pair in _iter_stages(protocol, promise, lease, clocks)
     ]
     granted = tuple(pair for pair in pairs if list_grants(protocol, pair.first))
-    return granted or tuple(pair for pair in pairs if _is_watching(protocol, pair.first))
+    if not granted:
+        return tuple(pair for pair in pairs if _is_watching(protocol, pair.first))
+    forgotten = {(pair.promise.kind, pair.lease): pair.first for pair in granted}
+    waits = (pair for pair in pairs if pair not in granted and _is_startup_wait(protocol, pair.first))
+    keyed = ((pair, (pair.promise.kind, pair.lease)) for pair in waits)
+    return (*granted, *(replace(pair, first=forgotten[key]) for pair, key in keyed if key in forgotten))
 
 
 def _iter_stages(
@@ -131,6 +138,12 @@ def _is_watching(protocol: Protocol, clock: TimerClock) -> bool:
     """Return whether a timer starts when a message arrives, as when a contender waits for a lease record to expire."""
     receivers = (item for item in protocol.handlers if item.kind == clock.kind and isinstance(item.event, ir.OnMessage))
     return resets(protocol, tuple(receivers), clock) and not _list_sources(protocol, clock.kind, clock.timer)
+
+
+def _is_startup_wait(protocol: Protocol, clock: TimerClock) -> bool:
+    """Return whether only the start of its process resets a timer."""
+    handlers = (item for item in protocol.handlers if item.kind == clock.kind and resets(protocol, item, clock))
+    return {isinstance(item.event, ir.OnStart) for item in handlers} == {True}
 
 
 def _is_bounded(protocol: Protocol, clock: TimerClock) -> bool:
