@@ -142,9 +142,7 @@ def _match_majority(protocol: Protocol, test: object, kind: str | None = None) -
     `kind` is the type of the process that evaluates the test, if there is one.
     """
     if isinstance(test, ir.Apply) and _may_test_a_count(protocol, protocol.definition(test.definition)):
-        inlined = inline_definitions(test, protocol)
-        rewritten: ir.Expression = transform_tree(inlined, lambda part: _match_majority(protocol, part, kind) or part)
-        return None if rewritten is inlined else rewritten
+        return _match_call(protocol, test, kind)
     if isinstance(test, ir.OneOf | ir.Logical):
         return _match_smallest_majority(protocol, test)
     if not isinstance(test, ir.Compare):
@@ -153,6 +151,20 @@ def _match_majority(protocol: Protocol, test: object, kind: str | None = None) -
         return _match_threshold(protocol, test, kind)
     yes, no = (_match_majority(protocol, case, kind) for case in (cases.yes, cases.no))
     return None if yes is None or no is None else replace(cases, yes=yes, no=no)
+
+
+def _match_call(protocol: Protocol, call: ir.Apply, kind: str | None) -> ir.Expression | None:
+    """Inline a call and rewrite the majority tests in it, or return None if it has none."""
+    names = {item.name for item in protocol.definitions}
+
+    def rewrite(part: object) -> object:
+        # Matching inlines the calls in a test, and an inner test may have become a call that is not declared yet.
+        is_resolved = all(inner.definition in names for inner in find_nodes(part, ir.Apply))
+        return (_match_majority(protocol, part, kind) if is_resolved else None) or part
+
+    inlined = inline_definitions(call, protocol)
+    rewritten: ir.Expression = transform_tree(inlined, rewrite)
+    return None if rewritten is inlined else rewritten
 
 
 def _may_test_a_count(protocol: Protocol, definition: ir.Definition) -> bool:

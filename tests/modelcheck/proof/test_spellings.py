@@ -271,6 +271,12 @@ safety has_quorum: quorum(node)
     assert prove(api.parse(text), ProofOptions((3,), search=False, seconds=60.0)).unproved == ("claim",)
 
 
+def test_majority_test_may_contain_another():
+    nested = "2 * n + (if 2 * size(s) > size(node) then 0 else 2) > size(node)"
+    protocol = parse_test(f"wins(size(s), s)\ndefine wins(n: nat, s: set of node): {nested}")
+    assert_equivalent(protocol, declare_majorities(protocol))
+
+
 def test_proof_without_a_quorum_keeps_its_encoding():
     protocol = api.parse(ELECTION.replace("quorum(votes)", "2 * size(votes) > size(node)"))
     assert rewrite_majorities(protocol) is protocol
