@@ -100,6 +100,6 @@ def _add_range_check(value: str, type_: types.Type) -> str:
         case types.OptionType(types.IntType(low, high)):
             return f"optional_within({value}, {low}, {high})"
         case types.MapType(_, inner) if _add_range_check("", inner):
-            return f"tuple({_add_range_check('entry', inner)} for entry in {value})"
+            return f"tuple({_add_range_check('entry', inner)} for entry in ({value}))"
         case _:
             return value

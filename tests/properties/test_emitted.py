@@ -84,3 +84,11 @@ def test_nearly_all_generated_code_is_proved_equivalent() -> None:
 @given(st.binary(min_size=Tape.LENGTH, max_size=Tape.LENGTH))
 def test_translation_validation_finds_no_difference(tape: bytes) -> None:
     told(tape)
+
+
+def test_conditional_map_is_checked_against_its_range() -> None:
+    protocol = protocol_of(
+        "protocol p\nprocess node:\n    seen: map from node to nat = 0\n    best: map from node to nat = 1\n"
+        "action copy: seen := if seen == best then seen else best\n"
+    )
+    assert not found_in(protocol, texts_of(protocol), (2,))
