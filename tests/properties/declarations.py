@@ -32,6 +32,12 @@ NETWORKS = (
 )
 GROWING = NETWORKS[6:]
 INDENT = "    "
+FEATURES = (
+    *("literals", "huge", "offsets", "arithmetic", "calls", "majorities", "comparisons", "tuples"),
+    *("ranges", "containers", "overflow", "statements", "names"),
+)
+"""The groups of unusual constructs. A protocol with all of them would be refused by most engines."""
+UNUSUAL_RANGES = (IntType(1, 3), IntType(-2, -1), IntType(-1, 3), IntType(0, 3), IntType(2, 2), IntType(0, 17))
 
 
 class Tape:
@@ -42,8 +48,11 @@ class Tape:
 
     LENGTH = 1500
 
-    def __init__(self, tape: bytes) -> None:
+    def __init__(self, tape: bytes, *, wide: bool = False) -> None:
+        """If `wide` is set, a random half of `FEATURES` is drawn too."""
         self._tape = iter(tape)
+        self.wide = wide
+        self._features = {feature for feature in FEATURES if wide and self.chance(50)}
 
     def pick(self, options: Sequence[Item]) -> Item:
         return options[self.number(0, len(options) - 1)]
@@ -53,6 +62,11 @@ class Tape:
 
     def chance(self, percent: int) -> bool:
         return next(self._tape, 0) * 100 >= 256 * (100 - percent)
+
+    def unusual(self, feature: str, percent: int = 100) -> bool:
+        """Decide whether to draw an unusual construct. Without its feature, this reads nothing from the tape."""
+        assert feature in FEATURES
+        return feature in self._features and self.chance(percent)
 
 
 @dataclass(frozen=True)
@@ -135,6 +149,8 @@ class Declarations:
         return ", ".join(found)
 
     def _scalar(self) -> ScalarType:
+        if self.choose.unusual("ranges", 50):
+            return self.choose.pick(UNUSUAL_RANGES)
         process = ProcessType(self.choose.pick(self.kinds))
         options: list[ScalarType] = [NAT, NAT, BOOL, IntType(0, 2), IntType(-1, 1), process]
         if self.named is not None:
@@ -143,6 +159,14 @@ class Declarations:
 
     def _variable_type(self, kind: str) -> Type:
         of_kind = self.choose.pick(self.kinds)
+        if self.choose.unusual("huge", 20):
+            return IntType(self.choose.pick([0, -999999999]), 999999999)
+        if self.choose.unusual("containers", 50):
+            scalar = self._scalar()
+            entry = OptionType(scalar) if isinstance(scalar, ProcessType) or self.choose.chance(40) else scalar
+            return MapType(ProcessType(of_kind), entry) if self.choose.chance(60) else OptionType(scalar)
+        if self.choose.unusual("majorities", 40):
+            return SetType(ProcessType(of_kind))
         match self.choose.pick(["scalar"] * 4 + ["option"] * 3 + ["set"] * 2 + ["map"]):
             case "option":
                 return OptionType(ProcessType(of_kind) if self.choose.chance(65) else self._scalar())
@@ -164,7 +188,7 @@ class Declarations:
             case NatType():
                 return str(self.choose.pick([0, 0, 0, 1]))
             case IntType(low, high):
-                return str(self.choose.number(max(low, 0), high)) if self.choose.chance(60) else str(low)
+                return str(self.choose.number(min(max(low, 0), high), high) if self.choose.chance(60) else low)
             case OptionType(inner):
                 if isinstance(inner, ProcessType) or self.choose.chance(70):
                     return "none"
@@ -183,6 +207,10 @@ class Declarations:
             types.append(role)
         more = self.choose.pick([1, 2, 2, 3] if self.single and self.network in GROWING else [1, 1, 2])
         types += [self._variable_type(kind) for _ in range(more)]
+        if self.choose.unusual("containers", 60):
+            types += [MapType(ProcessType(kind), self.choose.pick([BOOL, NAT]))] * 2
+        if self.choose.wide and kind == "node":
+            types += [BOOL, NAT, self.choose.pick([IntType(-1, 3), *UNUSUAL_RANGES])]
         names: dict[type, str] = {EnumType: "role", NatType: "term", IntType: "level"}
         names |= {OptionType: "choice", SetType: "votes", MapType: "seen"}
         found: list[Declared] = []
@@ -242,9 +270,16 @@ class Declarations:
             body = self.choose.pick(
                 ["size(members) >= 1", f"size(members) == size({kind})", f"2 * size(members) >= size({kind})"]
             )
+            if self.choose.unusual("majorities", 50):
+                body = self.choose.pick(["size(members) == 1", f"2 * size(members) == size({kind}) + 1"])
             texts.append(f"define quorum(members: set of {kind}): {body}")
             self.around = replace(self.around, quorum_of=kind)
-        for number in range(self.choose.pick([0, 0, 1, 2])):
+        if self.choose.unusual("calls"):
+            # The arguments of a definition are not checked against their types.
+            of = self.choose.pick([NAT, IntType(0, 2)])
+            texts.append(f"define unchecked(value: {of}): {self.choose.pick(['value + 0', 'value * 2'])}")
+            self.around = replace(self.around, defined=(Defined("unchecked", None, (of,), NAT),))
+        for number in range(self.choose.pick([0, 0, 1, 2]) + self.choose.unusual("calls")):
             owners: list[str | None] = [*self.kinds]
             owner = self.choose.pick(owners if self.single else [*owners, None])
             types_of: list[Type] = [BOOL, BOOL, NAT, SetType(ProcessType(self.choose.pick(self.kinds)))]
@@ -271,6 +306,8 @@ class Declarations:
         return texts
 
     def _definition_parameter(self) -> Type:
+        if self.choose.unusual("containers", 30):
+            return self.choose.pick([v.type for held in self.variables.values() for v in held])
         of = self._scalar()
         return SetType(of) if isinstance(of, ProcessType) and self.choose.chance(30) else of
 

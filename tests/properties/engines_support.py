@@ -16,8 +16,8 @@ drawn = settings(max_examples=examples(15), deadline=None, suppress_health_check
 """Shrinking compiles hundreds of protocols; whoever looks into a failure may leave `phases` out."""
 
 
-def everything(native: Explorer, threads: int = 1) -> Outcome:
-    with NativeSearch(native, Limits(threads=threads, stop_at_violation=False)) as search:
+def everything(native: Explorer, threads: int = 1, max_depth: int | None = None) -> Outcome:
+    with NativeSearch(native, Limits(threads=threads, max_depth=max_depth, stop_at_violation=False)) as search:
         return search.run()
 
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Protocol, TypeVar
 
 from oneleader.spec.types import (
+    BOOL,
     NAT,
     BoolType,
     EnumType,
@@ -27,6 +28,25 @@ Item = TypeVar("Item")
 
 # How tightly operators bind, as in the grammar. What ends in an open expression (`exists ...: e`) binds loosest.
 OPEN, IMPLICATION, DISJUNCTION, CONJUNCTION, NEGATION, COMPARISON, SUM, PRODUCT, NEGATIVE, ATOM = range(10)
+COMPARISONS = ("==", "!=", "<", "<=", ">", ">=")
+UNUSUAL_NUMBERS = ("-1", "-1", "-2", "3", "4", "17", "64", "65536", "999999999", "-999999999")
+HUGE_NUMBERS = ("(65536 * 65536)", "(65536 * 65536 * 65536 * 16384)", "(999999999 * 999999999 * 9)")
+"""The first exceeds 32 bits, and the others exceed 64 bits when they are doubled."""
+MAJORITIES = (
+    ("2 * size({s})", "size({all})"),
+    ("2 * size({s})", "size({all})"),
+    ("size({s}) + size({s})", "size({all})"),
+    ("size({s})", "size({all}) - size({s})"),
+    ("size({s})", "size({all} - {s})"),
+    ("2 * (size({s}) + 1)", "size({all})"),
+    ("size({s}) * 4 + size({all} - {t})", "size({all})"),
+    ("4 * size({s})", "2 * size({all})"),
+    ("2 * size({s} & {t})", "size({t})"),
+    ("2 * size({s})", "size({t})"),
+    ("size({s})", "size({all})"),
+    ("size({s})", "1"),
+)
+"""The two sides of tests that count a set `s`, which the prover recognizes or must tell from those that it does."""
 
 
 class Piece(NamedTuple):
@@ -42,6 +62,8 @@ class Chooser(Protocol):
     def number(self, low: int, high: int) -> int: ...
 
     def chance(self, percent: int) -> bool: ...
+
+    def unusual(self, feature: str, percent: int) -> bool: ...
 
 
 @dataclass(frozen=True)
@@ -170,7 +192,9 @@ class Expressions:
         return found
 
     def can(self, of: Type, spot: Spot) -> bool:
-        """Whether any expression of a type can be written here: only processes may be out of reach."""
+        """Whether any expression of a type can be written here: only processes and maps may be out of reach."""
+        if isinstance(of, MapType):
+            return any(held == of for _, held in self._at_hand(spot))
         return not isinstance(of, ProcessType) or bool(self.leaves(of, spot))
 
     # By type
@@ -180,6 +204,8 @@ class Expressions:
         leaves = self.leaves(of, spot)
         if spot.steps and self.choose.chance(35):
             return self._next(of, spot, depth)
+        if is_number(of) and (number := self._unusual_number(of, spot, depth)) is not None:
+            return number
         if leaves and leaves != [spot.avoid] and self.choose.chance(self._plainness(of, depth)):
             return Piece(self.choose.pick(leaves))
         if depth and self.choose.chance(8):
@@ -195,6 +221,8 @@ class Expressions:
                 return Piece(self.choose.pick(of.values))
             case ProcessType(kind):
                 return self._process(kind, leaves, spot, depth)
+            case OptionType(inner) if not expected and not self.can(inner, spot):
+                return Piece(self.choose.pick(leaves))
             case OptionType(inner):
                 if not expected or (self.can(inner, spot) and self.choose.chance(80)):
                     return self.of_type(inner, spot, depth, expected)
@@ -202,7 +230,7 @@ class Expressions:
             case SetType():
                 return self._set(of, spot, depth, expected)
             case MapType():
-                raise TypeError("whole maps are copied from variables only")
+                return Piece(self.choose.pick([text for text, held in self._at_hand(spot) if held == of]))
             case _:
                 return self._number(of, spot, depth)
 
@@ -316,7 +344,68 @@ class Expressions:
             return Piece(f"{form}({left.text}, {right.text})")
         return self.infix(left, form, right, PRODUCT if form == "*" else SUM)
 
+    def _unusual_number(self, of: Type, spot: Spot, depth: int) -> Piece | None:
+        """Draw a number that ignores the range of its type."""
+        if self.choose.unusual("literals", 20):
+            return Piece(self.choose.pick(UNUSUAL_NUMBERS), NEGATIVE)
+        if self.choose.unusual("huge", 4):
+            huge = self.choose.pick(HUGE_NUMBERS)
+            return self.choose.pick([Piece(huge), Piece(f"{huge} + {huge}", SUM)])
+        if depth and self.choose.unusual("offsets", 35):
+            offset = Piece(self.choose.pick(["1", "1", "2", "-1"]), NEGATIVE)
+            return self.infix(self.of_type(of, spot, depth - 1), self.choose.pick("+--"), offset, SUM)
+        if depth and self.choose.unusual("arithmetic", 35):
+            left, right = self.of_type(of, spot, depth - 1), self.of_type(of, spot, depth - 1)
+            operator = self.choose.pick(["+", "-", "*", "min", "max"])
+            if operator.isalpha():
+                return Piece(f"{operator}({left.text}, {right.text})")
+            return self.infix(left, operator, right, PRODUCT if operator == "*" else SUM)
+        return self._apply(of, spot, depth) if depth and self.choose.unusual("calls", 30) else None
+
     # Conditions
+
+    def _unusual_condition(self, spot: Spot, depth: int) -> Piece | None:
+        """Draw a comparison of computed values of any type."""
+        if self.choose.unusual("majorities", 30):
+            return self.majority(spot)
+        types = [NAT, BOOL, *(of for _, of in self._at_hand(spot))]
+        if self.choose.unusual("comparisons", 30):
+            of = self.choose.pick(types)
+            subject = self.of_type(of, spot, depth, expected=False)
+            others = [self.of_type(of, spot, depth, expected=False) for _ in range(self.choose.number(1, 3))]
+            if len(others) > 1:
+                operator, listed = self.choose.pick(["in", "not in"]), ", ".join(other.text for other in others)
+                return Piece(f"{self.wrap(subject, SUM)} {operator} {{{listed}}}", COMPARISON)
+            operator = self.choose.pick(COMPARISONS if is_number(of) else COMPARISONS[:2])
+            return self.infix(subject, operator, others[0], COMPARISON)
+        if self.choose.unusual("tuples", 20):
+            operator = self.choose.pick([*COMPARISONS, "in"])
+            last = NAT if operator in COMPARISONS[2:] else self.choose.pick(types)
+            left, right = (
+                f"({first}, {self.of_type(last, spot, 0, expected=False).text})"
+                for first in (self.of_type(NAT, spot, 0).text, self.choose.number(0, 2))
+            )
+            return Piece(f"{left} in {{{right}}}" if operator == "in" else f"{left} {operator} {right}", COMPARISON)
+        return None
+
+    def majority(self, spot: Spot) -> Piece:
+        """Draw a spelling of a majority test, or a near miss."""
+        kind = self.choose.pick(sorted(spot.around.kinds))
+        of = SetType(ProcessType(kind))
+        s, t = (self.wrap(self.of_type(of, spot, self.choose.number(0, 1), expected=False), ATOM) for _ in "st")
+        everyone = f"({kind} - {{self}})" if "self" in self.leaves(of.of, spot) and self.choose.chance(25) else kind
+        sides = [side.format(s=s, t=t, all=everyone) for side in self.choose.pick(MAJORITIES)]
+        named = [name for name, held in spot.locals if is_number(held)]
+        if named and self.choose.chance(40):
+            sides[0] = sides[0].replace(f"size({s})", self.choose.pick(named))
+        if self.choose.chance(15):
+            sides[0] += f" + (if {self.condition(spot, 0).text} then 2 else 0)"
+        if self.choose.chance(10):
+            low = self.choose.number(0, 2)
+            return Piece(f"{sides[0]} in {{{sides[1]} + {low}, {sides[1]} + {low + 1}}}", COMPARISON)
+        sides[1] += self.choose.pick(["", "", "", " + 1", " - 1", " + 2"])
+        operator = self.choose.pick([">", ">", *COMPARISONS])
+        return Piece(f" {operator} ".join(sides if self.choose.chance(70) else sides[::-1]), COMPARISON)
 
     def condition(self, spot: Spot, depth: int = 1) -> Piece:
         """Draw a condition that is unlikely to be always true or always false."""
@@ -383,6 +472,8 @@ class Expressions:
         return f"{message.name}({', '.join(names)})", spot
 
     def _atom(self, spot: Spot, depth: int) -> Piece:
+        if (unusual := self._unusual_condition(spot, depth)) is not None:
+            return unusual
         if spot.observes and spot.durable is None and self.choose.chance(12):
             observed = self._observed(spot)
             if observed is not None:
@@ -466,7 +557,7 @@ class Expressions:
                 same = [t for t, found in self._at_hand(spot) if found == of]
                 return self.infix(subject, self.choose.pick(["==", "!="]), Piece(self.choose.pick(same)), COMPARISON)
             case _:
-                operator = self.choose.pick(["==", "!=", "<", "<=", ">", ">="])
+                operator = self.choose.pick(COMPARISONS)
                 return self.infix(subject, operator, self.of_type(of, spot, less), COMPARISON)
 
     def _membership(self, subject: Piece, of: ProcessType, spot: Spot, depth: int) -> Piece:

@@ -26,6 +26,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import (
     BOOL,
+    NAT,
     BoolType,
     EnumType,
     IntType,
@@ -35,10 +36,14 @@ from oneleader.spec.types import (
     ProcessType,
     SetType,
     Type,
+    is_number,
 )
 from tests.properties.declarations import GROWING, INDENT, Called, Tape
 from tests.properties.expressions import Sendable, Spot
 from tests.properties.statements import Statements
+
+PROBES = 10
+"""The number of extra actions in a wide protocol. Ordinary handlers reach too few of their expressions."""
 
 
 class Writer(Statements):
@@ -103,10 +108,31 @@ class Writer(Statements):
                 lines += self._opening(message)
         for message in self.messages:
             lines += self._receiving(message)
+        for number in range(PROBES if self.choose.wide else 0):
+            lines += self._probe(f"probe{number}")
         return lines
 
+    def _probe(self, name: str) -> list[str]:
+        """Draw an action that does nothing but compute one value, possibly in a procedure, and store it."""
+        variables = self.variables["node"]
+        spot, at = Spot(self.around, "node"), self.at("node")
+        lines, head = [], f"action {name}{at}"
+        if self.choose.chance(30):
+            parameter, of = self.around.fresh("p"), self.choose.pick([NAT, IntType(0, 3), IntType(-1, 1)])
+            lines = [f"{head}: do_{name}({self.expressions.of_type(of, spot).text})"]
+            head, spot = f"procedure do_{name}({parameter}: {of}){at}", spot.binding(parameter, of)
+            spot = replace(spot, unreadable=frozenset(v.name for v in variables if is_number(v.type)))
+        target = self.choose.pick([v for v in variables if v.type in (BOOL, NAT)] + variables[1:])
+        spot = spot if not isinstance(target.type, MapType) else replace(spot, unreadable=frozenset())
+        depth = self.choose.number(1, 2)
+        if target.type == BOOL:
+            value = self.expressions.condition(spot, depth - 1 + self.choose.chance(50))
+        else:
+            value = self.expressions.of_type(target.type, spot, depth)
+        return [*lines, f"{head}: {target.name} := {value.text}", ""]
+
     def _procedure(self, kind: str) -> list[str]:
-        if not self.choose.chance(30):
+        if not self.choose.chance(30) and not self.choose.unusual("statements"):
             return []
         types = tuple(self._definition_parameter() for _ in range(self.choose.number(0, 2)))
         known = tuple((self.around.fresh("p"), of) for of in types)
@@ -124,6 +150,8 @@ class Writer(Statements):
         options: list[Type] = [BOOL, IntType(0, 1), process, OptionType(ProcessType(kind))]
         if self.named is not None:
             options.append(self.named)
+        if self.choose.unusual("ranges", 60):
+            options = [IntType(-1, 1), IntType(1, 3), OptionType(IntType(1, 2))]
         types = [self.choose.pick(options) for _ in range(self.choose.number(0, 2))]
         known = tuple((self.around.fresh("i"), of) for of in types)
         parameters = ", ".join(f"{n}: {t}" for n, t in known)
@@ -191,6 +219,8 @@ class Writer(Statements):
             token = self.choose.pick(tokens)
         if tokens and self.choose.chance(10):
             token = f"{token} + 1"
+        if self.choose.unusual("calls", 40):
+            token = f"unchecked({self.choose.pick([f'{token} - 1', self.expressions.of_type(NAT, spot).text])})"
         lines = [f"leader{self.at(kind)} if {condition} with token {token}"]
         if self.choose.chance(35):
             of = SetType(ProcessType(self.around.quorum_of or kind))
@@ -289,8 +319,8 @@ def texts() -> st.SearchStrategy[str]:
     return st.binary(min_size=Tape.LENGTH, max_size=Tape.LENGTH).map(text_of)
 
 
-def text_of(tape: bytes, *, timed: bool = False, crowded: bool = False) -> str:
-    choose = Tape(tape)
+def text_of(tape: bytes, *, timed: bool = False, crowded: bool = False, wide: bool = False) -> str:
+    choose = Tape(tape, wide=wide)
     writer = Writer(choose, timed=timed, crowded=crowded)
     text = writer.text()
     sizes, bounds = writer.row()
@@ -299,7 +329,28 @@ def text_of(tape: bytes, *, timed: bool = False, crowded: bool = False) -> str:
         without = f"{text}\ncheck all: {sizes}\n"
         if bounded(without) is not None:
             return without
-    return f"{text}\ncheck all: {', '.join([sizes, *bounds])}\n"
+    return renamed(f"{text}\ncheck all: {', '.join([sizes, *bounds])}\n", choose)
+
+
+AWKWARD_NAMES = (
+    *("_up", "_side", "_start", "_armed_beat", "__up", "node_", "set_node", "node__role", "v", "me", "row", "code"),
+    *("sent", "end", "chosen", "owner", "ballot", "value", "some", "number", "actor", "member", "order", "side"),
+    *("NONE", "Int", "Bool", "ite", "distinct_", "static", "link", "all", "m", "s", "p", "x1", "l0", "key"),
+    *("sender", "receiver", "position", "k", "a", "held_node", "s_", "state", "FULL", "age"),
+)
+"""Names that the back ends use for their own purposes, or from which they build such names."""
+DRAWN_NAME = re.compile(r"node|client|role|term|level|choice|votes|seen|flag|alarm|ask|busy|[a-z]\d+")
+
+
+def renamed(text: str, choose: Tape) -> str:
+    """Give awkward names to some process types, variables, timers, messages, fields and locals."""
+    words = dict.fromkeys(re.findall(r"\w+", text))
+    unused = [name for name in AWKWARD_NAMES if name not in words]
+    for word in words:
+        if unused and DRAWN_NAME.fullmatch(word) and choose.unusual("names", 30 if word[-1].isdigit() else 70):
+            plural = "s?" if word in ("node", "client") else ""
+            text = re.sub(rf"\b{word}(?={plural}\b)", unused.pop(choose.number(0, len(unused) - 1)), text)
+    return text
 
 
 def waiting(text: str) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from itertools import product
 
@@ -12,8 +12,15 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.vendor.pretty import RepresentationPrinter
 
-from oneleader.modelcheck.proof.encode.logic import BOOL, FALSE, NUMBER, POSITION, TRUE, Term, number
-from oneleader.modelcheck.proof.encode.setting import Setting, base_view
+from oneleader.modelcheck.proof.encode.claims import (
+    claim_from_expression,
+    encode_unchanged,
+    list_declared_step_claims,
+    list_standard_claims,
+)
+from oneleader.modelcheck.proof.encode.initial import initial_view
+from oneleader.modelcheck.proof.encode.logic import BOOL, FALSE, NUMBER, POSITION, TRUE, Term, disjunction, number
+from oneleader.modelcheck.proof.encode.setting import Setting, UnprovableError, base_view, is_message_symbol
 from oneleader.modelcheck.proof.encode.steps import encode_steps
 from oneleader.modelcheck.proof.encode.units import Unit
 from oneleader.modelcheck.proof.encode.values import founders_name
@@ -30,7 +37,10 @@ from oneleader.modelcheck.semantics.model import (
     packet_order,
 )
 from oneleader.modelcheck.semantics.properties import (
+    is_hit_in_state,
+    is_hit_in_step,
     iter_leaders,
+    list_checked_properties,
 )
 from oneleader.modelcheck.semantics.reference import (
     attempt_all_steps,
@@ -39,7 +49,7 @@ from oneleader.modelcheck.semantics.reference import (
     take_initial_step,
 )
 from oneleader.spec.diagnostics import SpecError
-from oneleader.spec.protocol import OnAction, OnInput, Property
+from oneleader.spec.protocol import IN_EVERY_STATE, OnAction, OnInput, Property
 from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 from oneleader.spec.types import (
@@ -56,16 +66,18 @@ from oneleader.spec.types import (
 )
 from tests.modelcheck.proof.encode.concrete_view import (
     Evaluation,
+    InFormOfAnyNumber,
     Place,
     Tables,
     quorum_tables,
     state_of_tables,
     structure,
     tables_of,
+    view_of,
 )
 from tests.properties.declarations import Tape
 from tests.properties.expressions import Spot
-from tests.properties.protocols import Writer, choosing, founding, waiting
+from tests.properties.protocols import Writer, choosing, founding, renamed, waiting
 from tests.support.profiles import examples
 
 SLOW = (HealthCheck.too_slow, HealthCheck.data_too_large, HealthCheck.filter_too_much)
@@ -110,8 +122,8 @@ def remembering(writer: Writer, kind: str) -> Iterator[str]:
     yield f"safety remembering: {quantifier} {process} led with {token}: {writer.expressions.condition(inner, 2).text}"
 
 
-def text_of(tape: bytes) -> str:
-    writer = Writer(Tape(tape))
+def text_of(tape: bytes, *, wide: bool = False) -> str:
+    writer = Writer(Tape(tape, wide=wide))
     text = writer.text()
     sizes = ", ".join(f"{size} {kind}s" for kind, size in zip(writer.kinds, writer.sizes, strict=True))
     lines = list(looking(writer))
@@ -119,7 +131,7 @@ def text_of(tape: bytes) -> str:
         head = text.partition("\nleader")[2]
         kind = "client" if head.startswith(" at client") else "node"
         lines += remembering(writer, kind)
-    return f"{text}\n" + "\n".join(lines) + f"\n\ncheck all: {sizes}\n"
+    return renamed(f"{text}\n" + "\n".join(lines) + f"\n\ncheck all: {sizes}\n", writer.choose)
 
 
 @dataclass(frozen=True, eq=False)
@@ -161,8 +173,8 @@ class Encoded:
         printer.text(repr(self))
 
 
-def encoded(tape: bytes, seed: int) -> Encoded | None:
-    text = text_of(tape)
+def encoded(tape: bytes, seed: int, *, wide: bool = False) -> Encoded | None:
+    text = text_of(tape, wide=wide)
     text = {0: waiting, 1: choosing, 2: founding}.get(seed % 5, str)(text)
     try:
         protocol, _ = check(Source("drawn.elect", text))
@@ -293,7 +305,7 @@ def spread(found: Encoded, tables: Tables, dice: random.Random) -> Tables:
         dice.shuffle(places)
 
     def moved(name: str, place: Place) -> Place:
-        if not name.startswith("sent/"):
+        if not is_message_symbol(name):
             return place
         return (*place[:2], number(places[place[2].value], POSITION), *place[3:])
 
@@ -448,3 +460,64 @@ def compared(found: Encoded, state: State) -> set[Taken]:
 def reference_holds(model: Model, declared: Property, state: State) -> bool:
     names = [None] if declared.about is None else model.names[model.kind_index[declared.about]]
     return all(evaluate(declared.expression, build_property_scope(model, state, name)) for name in names)
+
+
+def for_any_number(found: Encoded) -> Encoded:
+    """Return the formulas for any number of processes, to be evaluated at the sizes of `found`."""
+    setting = found.setting
+    same = InFormOfAnyNumber(**{part.name: getattr(setting, part.name) for part in fields(setting)})
+    return replace(found, setting=same, meant=replace(setting, sizes=(None,) * len(setting.sizes)))
+
+
+def compare_initial_state(taken: Encoded) -> None:
+    view, fails = initial_view(taken.meant)
+    start = take_initial_step(taken.model).state
+    evaluation = taken.evaluation(taken.quorums)
+    assert evaluation.is_true(fails) == (start is None)
+    if start is not None:
+        setting = taken.setting
+        assert state_of_tables(setting, {s: evaluation.table(view, s) for s in setting.symbols}) == start
+
+
+def compare_state_properties(taken: Encoded) -> None:
+    setting, meant, model = taken.setting, taken.meant, taken.model
+    base = base_view(meant)
+    declared = [p for p in model.protocol.properties if p.kind in IN_EVERY_STATE]
+    claims = []
+    for one in declared:
+        try:
+            claims.append((one, claim_from_expression(meant, one.name, one.expression, one.about).holds(base)))
+        except UnprovableError:
+            continue
+    general = {claim.name: claim.holds(base) for claim in list_standard_claims(meant)}
+    for state in states_of(taken, 4):
+        evaluation = taken.evaluation({**taken.quorums, **tables_for(taken, state)})
+        folded = taken.evaluation(taken.quorums, (tables_of(setting, state),))
+        for declared_, formula in claims:
+            expected = reference_holds(model, declared_, state)
+            assert evaluation.is_true(formula) == expected, (declared_.name, state)
+            there = claim_from_expression(meant, "", declared_.expression, declared_.about).holds(
+                view_of(setting, state)
+            )
+            assert folded.is_true(there) == expected, (declared_.name, state)
+        for item in list_checked_properties(model):
+            if item.declared is None and item.name in general:
+                expected = not is_hit_in_state(model, item, state)
+                assert evaluation.is_true(general[item.name]) == expected, (item.name, state)
+
+
+def compare_step_properties(taken: Encoded) -> None:
+    setting, model = taken.setting, taken.model
+    items = {item.name: item for item in list_checked_properties(model) if item.in_step and item.declared is not None}
+    states = states_of(taken, 3) if items else []
+    for claim in list_declared_step_claims(taken.meant) if items else ():
+        for before, after in product(states, repeat=2):
+            old, new = tables_for(taken, before), tables_for(taken, after)
+            evaluation = taken.evaluation(taken.quorums, (old, new))
+            views = [view_of(setting, before), view_of(setting, after)]
+            try:
+                formula = disjunction((claim.holds(*views), encode_unchanged(taken.meant, claim.reads, *views)))
+            except UnprovableError:
+                continue
+            violated = is_hit_in_step(model, items[claim.name], before, after)
+            assert evaluation.is_true(formula) != violated, (claim.name, before, after)

@@ -24,6 +24,8 @@ class Statements(Declarations):
         forms = ["assign"] * 6 + ["send"] * 4 + ["broadcast"] * 3 + ["timer"] * 2 + ["let", "call"]
         if not spot.starting:
             forms.append("check")
+        if self.choose.unusual("statements", 40):
+            forms = ["let", "call"] if spot.starting else ["let", "let", "call", "call", "check"]
         if depth:
             forms += ["if"] * 4 + ["for"] * 2
         match self.choose.pick(forms):
@@ -58,6 +60,8 @@ class Statements(Declarations):
         of = variable.type
         if not isinstance(of, MapType):
             return f"{variable.name} := {self._stored(of, replace(spot, avoid=variable.name))}"
+        if self.choose.unusual("containers", 30):
+            return f"{variable.name} := {self.expressions.of_type(of, spot).text}"
         keys = self.expressions.leaves(of.key, spot)
         if keys and self.choose.chance(75):
             return f"{variable.name}[{self.choose.pick(keys)}] := {self._stored(of.value, spot)}"
@@ -65,6 +69,8 @@ class Statements(Declarations):
 
     def _stored(self, of: Type, spot: Spot) -> str:
         """A value to store. A number is most often kept in its range, and a process counted up to it."""
+        if not spot.starting and self.choose.unusual("overflow", 60):
+            return self.expressions.of_type(of, spot, self.choose.number(1, 2)).text
         if isinstance(of, OptionType) and is_number(of.of) and self.choose.chance(80):
             of = of.of
         if is_number(of) and self.choose.chance(85):
@@ -78,7 +84,7 @@ class Statements(Declarations):
             if leaves and self.choose.chance(50):
                 leaf = self.choose.pick(leaves)
                 return f"min({leaf} + 1, {high})" if isinstance(of, IntType) else leaf
-            return str(self.choose.number(low, high - 1))
+            return str(self.choose.number(low, max(low, high - 1)))
         return self.expressions.of_type(of, spot, 1).text
 
     def arguments_for(self, message: Sendable, spot: Spot) -> str | None:
@@ -88,7 +94,9 @@ class Statements(Declarations):
         found = []
         for of in message.parameters:
             leaves = self.expressions.leaves(of, spot)
-            if leaves and self.choose.chance(60):
+            if not spot.starting and self.choose.unusual("overflow", 40):
+                found.append(self.expressions.of_type(of, settled).text)
+            elif leaves and self.choose.chance(60):
                 found.append(self.choose.pick(leaves))
             elif is_number(of):
                 constant = self.choose.chance(70)
@@ -143,13 +151,19 @@ class Statements(Declarations):
     def _let(self, spot: Spot) -> tuple[list[str], Spot]:
         kind = self.choose.pick(self.kinds)
         types: list[Type] = [BOOL, NAT, SetType(ProcessType(kind)), ProcessType(kind)]
+        if self.choose.unusual("statements", 60):
+            types = [NAT, *(v.type for v in self.variables[spot.kind])]
         of = self.choose.pick(types)
         if not self.expressions.can(of, spot):
             of = BOOL
         name = self.around.fresh("x")
         value = self.expressions.of_type(of, replace(spot, settled=True), 1, expected=False).text
+        if self.choose.unusual("majorities", 40):
+            of, value = NAT, f"size({self.expressions.of_type(SetType(ProcessType(kind)), spot, 0, False).text})"
         after = spot.binding(name, of)
         more, _ = self.statement(after, 0)
+        if self.choose.unusual("statements", 60):
+            more += self._if(after, 1)
         return [f"let {name} = {value}", *more], after
 
     def _call(self, spot: Spot) -> list[str]:
@@ -168,7 +182,7 @@ class Statements(Declarations):
         return [f"{procedure.name}({', '.join(arguments)})"]
 
     def _check(self, spot: Spot) -> list[str]:
-        if self.choose.chance(60):
+        if self.choose.chance(60) and not self.choose.unusual("statements"):
             return ["pass"]
         condition = self.expressions.condition(spot, 1)
         return [f"assert {condition.text}"]

@@ -142,14 +142,17 @@ def shortest(model: Model, depth: int, most: int) -> tuple[dict[str, int], int]:
 
 
 def agree(seed: int) -> None:
-    """Compare the results for the properties of a random protocol, one at a time and all together."""
-    protocol, _ = check(Source("drawn.elect", text_of(random.Random(seed).randbytes(Tape.LENGTH))))
+    compare_violations(check(Source("drawn.elect", text_of(random.Random(seed).randbytes(Tape.LENGTH))))[0])
+
+
+def compare_violations(protocol: Protocol, max_depth: int = 5, max_states: int = 600) -> None:
+    """Compare the results for the properties of a protocol, one at a time and all together."""
     setting = setting_of(protocol)
     if take_initial_step(setting.model).state is None:
         with pytest.raises(ValueError):  # noqa: PT011 - the message is the spec's own
             search(setting, Limits())
         return
-    found, depth = shortest(setting.model, 5, 600)
+    found, depth = shortest(setting.model, max_depth, max_states)
     properties = [
         item.name for item in list_checked_properties(setting.model) if item.is_violation and item.name != FAILURE
     ]
@@ -157,7 +160,7 @@ def agree(seed: int) -> None:
         expected = [length for name, length in found.items() if only is None or name in (*only, FAILURE)]
         outcome = search(setting, Limits(depth=depth), None if only is None else frozenset(only))
         length = None if outcome.trace is None else len(outcome.trace)
-        assert length == min(expected, default=None), (seed, only)
+        assert length == min(expected, default=None), (protocol.source.text, only)
         assert outcome.trace is None or is_behaviour(outcome.trace)
 
 
