@@ -38,6 +38,8 @@ PREFLIGHT_CHECK_SECONDS, COUNTEREXAMPLE_SEARCH_SECONDS = 5.0, 60.0
 """The time limits for running each of the spec's checks before a proof is attempted, and after it has failed."""
 SHALLOW_SEARCH_STATES = 100_000
 """The limit of the search with one more process before inference. It takes less time than its compilation."""
+DEEPER_SEARCH_STATES = 1_000_000
+"""The limit of the search with larger bounds after a failed proof."""
 DERIVED_CHECK_SIZE, DERIVED_CHECK_HEADROOM, DERIVED_CHECK_SECONDS = 3, 2, 10.0
 """The number of processes in the check for a spec that has none, how far its numbers may rise, and its time limit."""
 UNSUPPORTED_SECONDS = 10.0
@@ -104,6 +106,7 @@ class FailedProof:
     def __init__(self, proof: Proof, options: ProofOptions) -> None:
         self._proof = proof
         self._options = options
+        self.overtime_seconds = options.overtime_seconds
         self._check_seconds = min(COUNTEREXAMPLE_SEARCH_SECONDS, options.search_seconds)
         # The proof may assume a weaker network, on which a violation would not refute the spec.
         network = resolve_assumptions(proof.original, options.network, options.faults).network
@@ -118,10 +121,18 @@ class FailedProof:
 
     def extend_deadline(self) -> float:
         """Return the deadline for drawing a counterexample to induction."""
-        return max(self.deadline + self._options.overtime_seconds, time.monotonic() + MIN_CTI_SECONDS)
+        return max(self.deadline + self.overtime_seconds, time.monotonic() + MIN_CTI_SECONDS)
 
     def run_checks(self, run: RunContext) -> ProofFailure | Reason:
         violation = explore_requested_sizes(self._requested, self._options.sizes, self._check_seconds, run)
+        return violation or Reason.INCONCLUSIVE
+
+    def run_deeper_check(self, run: RunContext) -> ProofFailure | Reason:
+        """Run the first check with each bound raised by one. A stale reply, for example, needs a second round."""
+        checks = [raise_every_bound(check) for check in self._proof.original.checks[:1]]
+        checks = [check for check in checks if check not in self._proof.original.checks]
+        sizes, states = self._options.sizes, DEEPER_SEARCH_STATES
+        violation = explore_requested_sizes(self._requested, sizes, self._check_seconds, run, checks, max_states=states)
         return violation or Reason.INCONCLUSIVE
 
     def run_larger_checks(self, run: RunContext) -> ProofFailure | Reason:
@@ -189,6 +200,15 @@ def enlarge_check(protocol: Protocol, check: Check) -> Check:
         return replace(row, sizes=(sizes,))
 
     return replace(check, rows=tuple(map(enlarge_row, check.rows)))
+
+
+def raise_every_bound(check: Check) -> Check:
+    """Return `check` with room for one more term, round and so on."""
+
+    def raise_bounds(row: Row) -> Row:
+        return replace(row, bounds=tuple(replace(bound, limit=bound.limit + 1) for bound in row.bounds))
+
+    return replace(check, rows=tuple(map(raise_bounds, check.rows)))
 
 
 def warn_about_dead_code(verdicts: Sequence[Verdict]) -> tuple[str, ...]:

@@ -414,6 +414,11 @@ EXPLANATIONS: tuple[Strategy[FailedProof, ProofFailure], ...] = (
         deadline=lambda failed: failed.deadline,
     ),
     Strategy(
+        "running the spec's first check with larger bounds",
+        FailedProof.run_deeper_check,
+        deadline=lambda failed: failed.deadline + failed.overtime_seconds,
+    ),
+    Strategy(
         "running the spec's checks with one more process",
         FailedProof.run_larger_checks,
         deadline=lambda failed: failed.deadline,
@@ -432,7 +437,10 @@ def _after_a_brief_search(failed: FailedProof) -> float:
     return min(failed.deadline, time.monotonic() + counterexamples.PREFLIGHT_CHECK_SECONDS)
 
 
-LEASE_EXPLANATIONS = (EXPLANATIONS[0], *(replace(item, deadline=_after_a_brief_search) for item in EXPLANATIONS[1:-1]))
+LEASE_EXPLANATIONS = (
+    *EXPLANATIONS[:2],
+    *(replace(item, deadline=_after_a_brief_search) for item in EXPLANATIONS[2:-1]),
+)
 """For a lease that has no invariant yet. Searches with clocks rarely finish, and its templates say more than a
 counterexample to induction.
 """

@@ -186,6 +186,14 @@ def test_templates_are_not_offered_once_the_invariant_proves_some_size():
     assert not any(describe_lease_templates(replace(proof, sizes=(three, timed_out), was_out_of_time=True)))
 
 
+@pytest.mark.slow
+def test_bug_that_needs_a_second_round_explains_a_failed_proof(monkeypatch):
+    monkeypatch.setattr(driver, "plan_searches", lambda *_: [])
+    protocol = load("read_lease", (" and r == round", ""))
+    assert api.check(protocol).exit_status == 0
+    assert api.prove(protocol, sizes=[3], use_stored=False, search_seconds=3600).answer == "violated"
+
+
 def test_lease_gets_no_slow_search():
     protocol = load("paxos_lease")
     assert [search.effort for search in plan_searches(protocol, resolve_assumptions(protocol))] == [None]
