@@ -100,6 +100,22 @@ def test_a_deciding_counter_with_a_range_is_rewritten_only_once():
     assert sum(line.startswith("3 nodes: ") and "obligations" in line for line in lines) == 1
 
 
+def test_a_count_of_rejections_in_the_same_handler_does_not_shorten_the_search():
+    given = []
+
+    def record(protocol, options, run):
+        given.append(options.search_seconds)
+        return driver.prove(protocol, options, run)
+
+    second_handler = "on reply(t, granted) from v if role == candidate and t == term and not granted:\n"
+    first_handler = " and granted:\n    count_vote()\n"
+    text = specs.edit(specs.REJECTIONS, (second_handler, ""), (first_handler, ":\n    if granted: count_vote()\n"))
+    text = specs.edit(text, ("    rejected := rejected + 1", "    else: rejected := rejected + 1"))
+    options = driver.ProofOptions((None,), seconds=120.0, search_seconds=1800.0).start_clock()
+    assert prove_with_counters(api.parse(text), options, RunContext(), record, lambda _: None).proved
+    assert given == [options.search_seconds]
+
+
 def test_a_partial_proof_of_the_rewritten_spec_is_not_claimed_for_the_original():
     """The proof that no sender is counted twice may not cover its sizes."""
 
