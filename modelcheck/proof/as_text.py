@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import assert_never
@@ -236,21 +236,22 @@ def _name_counters(counters: Sequence[VoteCounter]) -> str:
 def _list_problems(proof: Proof, failure: ProofFailure | None) -> Iterator[str]:
     if failure is not None:
         yield failure.reason
+    settled = () if proof.reduced is None else extract_claim_names(describe_proof_claims(proof.reduced))
     for part in proof.parts:
         for reason in dict.fromkeys(size.refused for size in part.sizes if size.refused):
             yield f"{_join_sizes([size.description for size in part.sizes if size.refused == reason])}: {reason}"
-        yield from _list_open_obligations(part)
+        yield from _list_open_obligations(part, settled)
         if part.unproved:
             yield from (f"{limit[0].upper()}{limit[1:]}." for limit in part.search_limits)
 
 
-def _list_open_obligations(part: Proof) -> Iterator[str]:
-    """Describe each open obligation once, with the sizes at which it is open."""
+def _list_open_obligations(part: Proof, settled: Collection[str]) -> Iterator[str]:
+    """Describe each open obligation once with its sizes, unless another proof has `settled` its property."""
     sizes_by_problem: dict[tuple[str, str, str], list[str]] = {}
     for size in part.sizes:
         for obligation in size.answers:
             for goal, answer in zip(obligation.file.goals, obligation.answers, strict=True):
-                if answer != UNSAT:
+                if answer != UNSAT and goal not in settled:
                     outcome = OUTCOMES.get(answer, f"gave {answer}")
                     sizes_by_problem.setdefault((outcome, obligation.file.title, goal), []).append(size.description)
     goals_by_heading: dict[str, dict[str, list[str]]] = {}

@@ -1,9 +1,11 @@
 """A proof for some sizes or properties is reported even if others fail."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from oneleader import api
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import other_properties
 from oneleader.modelcheck.proof import prove as driver
@@ -69,6 +71,20 @@ def test_unprovable_property_does_not_withhold_the_others(monkeypatch) -> None:
     assert proof.not_decided == ["few_terms"]
     assert not proof.is_certifiable
     assert any(line.lstrip().startswith("Proved") for line in describe_proof(proof, failure, 0.0, ()))
+
+
+@pytest.mark.slow
+def test_property_that_is_proved_separately_is_not_listed_as_a_problem() -> None:
+    protocol = api.load("raft")
+    proved = prove(protocol, ProofOptions((3,), search_seconds=3600.0))
+    failed = prove(protocol, ProofOptions((3,), search=False))
+
+    def count_mentions(proof):
+        problems = " ".join(describe_proof(proof, None, 0.0, ())).partition("Problem:")[2]
+        return problems.count("one_leader_per_token")
+
+    assert count_mentions(failed) > 0
+    assert count_mentions(replace(failed, reduced=proved)) == 0
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
