@@ -3,7 +3,7 @@
     python -m bench.generality [SEED ...] [--half held-out] [--count 150] [--jobs 1] [--save FILE] [--document]
 
 Each seed selects an election, one to four rewrites from `bench.rewrites`, and sometimes a mutation. Even seeds are for
-developing the prover. Odd seeds above 539 are held out, and only they are reported.
+developing the prover. Odd seeds above 699 are held out, and only they are reported.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from oneleader.spec.source import Source
 from oneleader.spec.typecheck import check
 
 COMMAND = "python -m bench.generality"
-FIRST_HELD_OUT_SEED = 541
+FIRST_HELD_OUT_SEED = 701
 """The lower odd seeds were used to develop the prover."""
 PAGE = RESULTS / "generality.md"
 ELECTIONS = (
