@@ -70,10 +70,8 @@ def prove_with_counters(
                 report_limit(f"the prover could not show that no sender is counted twice in {deciding[0]}; {USE_A_SET}")
             continue
         # A count of rejections seems to decide too if one handler counts both answers.
-        ignored, kept = (
-            [decides_leadership(protocol, item) for item in items] for items in (rewriting.ignored, rewriting.sets)
-        )
-        is_promising = any(kept) or not any(ignored)
+        decides = partial(decides_leadership, protocol)
+        is_promising = any(map(decides, rewriting.sets)) or not any(map(decides, rewriting.ignored))
         proof = prove(rewritten, options if is_promising else shorten_search(options), run)
         proved = {size.size for part in proof.parts for size in part.sizes if size.proved}
         if lemma is not None and not all(_covers(lemma, size) for size in proved):

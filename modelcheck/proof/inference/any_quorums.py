@@ -58,13 +58,10 @@ def _abstract_founders(protocol: ir.Protocol) -> ir.Protocol:
     A proof for any number of processes knows only that such majorities intersect, so the search must not count them.
     """
     own = find_local_quorum(protocol)
-    majority = match_majority_of(protocol, own.body) if own and isinstance(own.body, ir.Compare) else None
-    if (
-        own is None
-        or majority is None
-        or majority.is_negated
-        or not isinstance(members := majority.electorate, ir.Read)
-    ):
+    if own is None or not isinstance(own.body, ir.Compare):
+        return protocol
+    majority = match_majority_of(protocol, own.body)
+    if majority is None or majority.is_negated or not isinstance(members := majority.electorate, ir.Read):
         return protocol
     assert isinstance(members.type, SetType)
     is_assigned = any(item.variable == members.variable for item in find_nodes(protocol.routines, ir.Assign))

@@ -59,10 +59,18 @@ def list_timer_pairs(protocol: Protocol, *, ignores_pauses: bool = False) -> tup
     granted = tuple(pair for pair in pairs if list_grants(protocol, pair.first))
     if not granted:
         return tuple(pair for pair in pairs if _is_watching(protocol, pair.first))
-    forgotten = {(pair.promise.kind, pair.lease): pair.first for pair in granted}
-    waits = (pair for pair in pairs if pair not in granted and _is_startup_wait(protocol, pair.first))
-    keyed = ((pair, (pair.promise.kind, pair.lease)) for pair in waits)
-    return (*granted, *(replace(pair, first=forgotten[key]) for pair, key in keyed if key in forgotten))
+    return (*granted, *_iter_startup_waits(protocol, pairs, granted))
+
+
+def _iter_startup_waits(
+    protocol: Protocol, pairs: list[TimerPair], granted: tuple[TimerPair, ...]
+) -> Iterator[TimerPair]:
+    """Yield the pairs in which a grantor waits after a start until the leases that it has forgotten are over."""
+    promises = {(pair.promise.kind, pair.lease): pair.first for pair in granted}
+    for pair in pairs:
+        forgotten = promises.get((pair.promise.kind, pair.lease))
+        if forgotten is not None and pair not in granted and _is_reset_only_at_start(protocol, pair.first):
+            yield replace(pair, first=forgotten)
 
 
 def _iter_stages(
@@ -140,8 +148,7 @@ def _is_watching(protocol: Protocol, clock: TimerClock) -> bool:
     return resets(protocol, tuple(receivers), clock) and not _list_sources(protocol, clock.kind, clock.timer)
 
 
-def _is_startup_wait(protocol: Protocol, clock: TimerClock) -> bool:
-    """Return whether only the start of its process resets a timer."""
+def _is_reset_only_at_start(protocol: Protocol, clock: TimerClock) -> bool:
     handlers = (item for item in protocol.handlers if item.kind == clock.kind and resets(protocol, item, clock))
     return {isinstance(item.event, ir.OnStart) for item in handlers} == {True}
 
