@@ -9,6 +9,7 @@ from packaging.version import Version
 from oneleader import CORE_PACKAGES, __version__
 from oneleader.runtime.version import RUNTIME_VERSION
 from tests.paths import ROOT
+from tests.released.places import RELEASES, locate_programs
 from tests.support.commands import cli_command
 
 
@@ -27,5 +28,6 @@ def test_runtime_version_equals_project_version() -> None:
 
 
 def test_version_is_above_every_released_wheel() -> None:
-    released = [Version(path.name.split("-")[1]).public for path in (ROOT / "tests/released").rglob("*+*.whl")]
+    wheels = [path for release in RELEASES for path in locate_programs(release).glob("*+*.whl")]
+    released = [Version(path.name.split("-")[1]).public for path in wheels]
     assert Version(__version__) > max(map(Version, released))

@@ -1,8 +1,36 @@
 """The directories that hold the fixtures of each release."""
 
+import atexit
+import shutil
+import tarfile
+import tempfile
+from functools import cache
 from pathlib import Path
 
 AB86A01 = Path(__file__).parent / "ab86a01"
 DEBF372C = Path(__file__).parent / "debf372c"
 V0_2_0 = Path(__file__).parent / "5a99942a"
-RELEASES = (AB86A01, DEBF372C, V0_2_0)
+V0_3_0 = Path(__file__).parent / "b9ec1d80"
+RELEASES = (AB86A01, DEBF372C, V0_2_0, V0_3_0)
+
+
+@cache
+def locate_programs(release):
+    """Return the directory with a release's wheels, and the state files and traces that their nodes wrote."""
+    archive = release / "programs.tar.xz"
+    return extract(archive) if archive.exists() else release
+
+
+@cache
+def locate_client(release):
+    """Return the directory from which a release's `Lock` and `Once` can be imported."""
+    archive = release / "client.tar.xz"
+    return extract(archive) if archive.exists() else locate_programs(release)
+
+
+def extract(archive):
+    directory = Path(tempfile.mkdtemp(prefix="released-"))
+    atexit.register(shutil.rmtree, directory, ignore_errors=True)
+    with tarfile.open(archive) as opened:
+        opened.extractall(directory, filter="data")
+    return directory

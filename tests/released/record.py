@@ -17,7 +17,7 @@ from importlib import import_module
 from pathlib import Path
 
 from questions import ANSWERS, describe_interface, keys_of, names_of_metrics, public_names, schema_keys, told
-from record_stores import record_stores
+from record_stores import add_client, record_stores
 from today import answer, commands
 
 import oneleader
@@ -26,7 +26,7 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.identity import spec_names
 from oneleader.spec.typecheck import load
 
-PROTOCOLS = ("production", "production_members", "raft")
+PROTOCOLS = ("production", "production_members", "veteran")
 FILE_COMMANDS = (
     "check vote_forgotten.elect --trace safety.json",
     "check duty.elect --trace lasso.json",
@@ -34,15 +34,18 @@ FILE_COMMANDS = (
     "check restless.elect --trace stays.json",
     "check sluggish.elect --trace bounded-response.json",
     "prove raft.elect --sizes 3,any --out certificate",
-    "prove lease.elect --sizes 3,any --out certificate-timed",
+    "prove counted.elect --sizes any --out certificate-counters",
     "report raft.elect --out raft-report.html",
     "report vote_forgotten.elect --out vote_forgotten-report.html",
     "report eldest.elect --out eldest-report.html --with refutations",
-    "report fifo.elect --out fifo-report.html",
+    "report chooser.elect --out chooser-report.html",
 )
 JSON_COMMANDS = (
     *(command for command in ANSWERS if not command.startswith(("recheck", "validate-trace"))),
-    "validate-trace production.elect production/node1.trace production/node2.trace production/node3.trace --json",
+    "validate-trace raft.elect ../ab86a01/node1.trace ../ab86a01/node2.trace ../ab86a01/node3.trace --json",
+    "validate-trace raft.elect --logs logs/raft.toml logs/a.log logs/b.log logs/c.log --json",
+    "validate-trace raft.elect --logs logs/raft.toml logs/a.log logs/fixed.log logs/c.log --json",
+    "prove raft.elect --json --sizes 2",
     "recheck ../ab86a01/certificate eldest.elect --json",
     "mutate eldest.elect --json",
     "diff raft.elect vote_forgotten.elect --json --within '2 nodes, term <= 1'",
@@ -133,10 +136,20 @@ def record_nodes(checkout):
     for protocol in PROTOCOLS:
         print(answer(f"bundle {protocol}.elect --out .")[0], protocol)
     save("served", {protocol: run_cluster(protocol) for protocol in PROTOCOLS})
+    # The wheels and the client each hold a copy of the runtime, which a shared archive stores only once.
+    with tarfile.open("programs.tar.xz", "w:xz") as archive:
+        add_client(archive, checkout)
+        for path in sorted([*Path().glob("*.whl"), *Path().glob("*/node?.*")]):
+            archive.add(path)
+            path.unlink()
 
 
 def record_answers(checkout):
-    save("answers", {command: record_answer(command) for command in JSON_COMMANDS})
+    """Record the answers that differ from every earlier recording, because each one costs a run in the tests."""
+    paths = [path for path in Path.cwd().parent.glob("*/answers.json") if path.parent != Path.cwd()]
+    earlier = [json.loads(path.read_text(encoding="utf-8")) for path in paths]
+    answers = {command: record_answer(command) for command in JSON_COMMANDS}
+    save("answers", {key: value for key, value in answers.items() if all(old.get(key) != value for old in earlier)})
 
 
 def record_names(checkout):

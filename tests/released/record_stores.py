@@ -4,7 +4,6 @@ import json
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 from pathlib import Path
 
@@ -12,20 +11,26 @@ from bench.servers import RedisServer
 from tests.support.postgresql import run_postgresql
 
 NAME = "released/it's 100% é"
-COMMANDS = ("acquire 60", "leave") * 3 + ("claim 1 at-most-once", "leave", "claim 2 at-least-once", "leave")
+CALENDARS = ("day", "week", "month", "30_2_*_*_*")
+COMMANDS = (
+    *("acquire 60", "leave") * 3,
+    *("claim 1 at-most-once", "leave", "claim 2 at-least-once", "leave"),
+    # In Berlin, this day has 23 hours and no 02:30.
+    *(command for per in CALENDARS for command in (f"claim-calendar 2020-03-29T12:00Z {per}", "leave")),
+    "call 7",
+)
 CLIENT_SOURCES = ("oneleader/__init__.py", "oneleader/moved_modules.py", "oneleader/locks", "runtime", "generated")
 
 
-def archive_client(checkout):
-    """Archive the part of the package that `Lock`, `Once` and `Election` import, laid out as in a wheel."""
-    with tarfile.open("client.tar.xz", "w:xz") as archive:
-        for source in CLIENT_SOURCES:
-            target = f"oneleader/{source.removeprefix('oneleader/')}"
-            archive.add(checkout / source, target, filter=lambda entry: None if "__pycache__" in entry.name else entry)
+def add_client(archive, checkout):
+    """Add the part of the package that `Lock`, `Once` and `Election` import, laid out as in a wheel."""
+    for source in CLIENT_SOURCES:
+        target = f"oneleader/{source.removeprefix('oneleader/')}"
+        archive.add(checkout / source, target, filter=lambda entry: None if "__pycache__" in entry.name else entry)
 
 
 def use_store(url):
-    """Take the lock and run two slots of the job, and return the last token of each."""
+    """Take the lock and run the jobs, and return the last tokens of the lock and of the hourly job."""
     command = [sys.executable, "lock_client.py", url, NAME]
     answers = subprocess.check_output(command, input="\n".join(COMMANDS), text=True).splitlines()
     return {"name": NAME, "lock_token": json.loads(answers[4]), "job_token": json.loads(answers[8])}
@@ -67,6 +72,5 @@ def record_postgresql():
 
 
 def record_stores(checkout):
-    archive_client(checkout)
     stores = {"file": record_directory(), "redis": record_redis(), "postgresql": record_postgresql()}
     Path("stores.json").write_text(json.dumps(stores, indent=1) + "\n", encoding="utf-8")

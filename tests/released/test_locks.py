@@ -1,4 +1,4 @@
-"""Replicas are upgraded one at a time, so `Lock` and `Once` must share their stores with the clients of 0.2.0."""
+"""Replicas are upgraded one at a time, so `Lock` and `Once` must share their stores with released clients."""
 
 import contextlib
 import json
@@ -6,7 +6,6 @@ import os
 import secrets
 import subprocess
 import sys
-import tarfile
 from types import SimpleNamespace
 
 import psycopg
@@ -15,11 +14,12 @@ import pytest
 from bench.servers import RedisServer
 from oneleader import __version__
 from tests.paths import PYTHONPATH
-from tests.released.places import V0_2_0
+from tests.released.places import V0_2_0, V0_3_0, locate_client
 from tests.runtime.coordination.servers import started
 from tests.support.postgresql import run_postgresql
 
-RECORDINGS = json.loads((V0_2_0 / "stores.json").read_text(encoding="utf-8"))
+RELEASES = {"0.2.0": V0_2_0, "0.3.0": V0_3_0}
+CALENDARS = ("day", "week", "month", "30_2_*_*_*")
 STORES = [
     "file",
     pytest.param("redis", marks=pytest.mark.external("redis")),
@@ -27,18 +27,15 @@ STORES = [
 ]
 
 
-@pytest.fixture(scope="module")
-def released_client_path(tmp_path_factory):
-    directory = tmp_path_factory.mktemp("client")
-    with tarfile.open(V0_2_0 / "client.tar.xz") as archive:
-        archive.extractall(directory, filter="data")
-    return str(directory)
+@pytest.fixture(params=RELEASES)
+def released_version(request):
+    return request.param
 
 
 @pytest.fixture(params=STORES)
-def store(request, tmp_path):
+def store(request, released_version, tmp_path):
     """Yield an empty store: its URL, the release's recording, and a function that loads the recorded data."""
-    recording = RECORDINGS[request.param]
+    recording = json.loads((RELEASES[released_version] / "stores.json").read_text(encoding="utf-8"))[request.param]
 
     def restore_files():
         for name, text in recording["files"].items():
@@ -64,12 +61,16 @@ def store(request, tmp_path):
 
 
 @pytest.fixture
-def start_client(store, released_client_path):
+def start_client(store, released_version):
     """Yield a function that starts a client of a version, and returns a function that sends it a command."""
 
     def start(version, name):
-        environment = {**os.environ, "PYTHONPATH": PYTHONPATH if version == __version__ else released_client_path}
-        command = [sys.executable, str(V0_2_0 / "lock_client.py"), store.url, name]
+        release = RELEASES[released_version]
+        environment = {
+            **os.environ,
+            "PYTHONPATH": PYTHONPATH if version == __version__ else str(locate_client(release)),
+        }
+        command = [sys.executable, str(release / "lock_client.py"), store.url, name]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
         processes.enter_context(process)
         processes.callback(process.kill)
@@ -85,11 +86,11 @@ def start_client(store, released_client_path):
         yield start
 
 
-@pytest.fixture(params=[("0.2.0", __version__), (__version__, "0.2.0")], ids=["released first", "current first"])
-def turns(request, start_client):
+@pytest.fixture(params=[1, -1], ids=["released first", "current first"])
+def turns(request, released_version, start_client):
     """Return two clients as pairs of a holder and a rival. The first holder creates the store's files or tables."""
     name = f"../it's 100% a+b&é/{secrets.token_hex(4)}"
-    first, second = (start_client(version, name) for version in request.param)
+    first, second = (start_client(version, name) for version in (released_version, __version__)[:: request.param])
     return [(first, second), (second, first)] * 2
 
 
@@ -124,3 +125,14 @@ def test_stored_data_keeps_its_tokens_and_completed_slots(store, start_client):
     assert client("claim 1 at-most-once") is None
     assert client("claim 2 at-least-once") is None
     assert client("claim 3 at-most-once") > store.recording["job_token"]
+
+
+@pytest.mark.parametrize("released_version", ["0.3.0"])
+def test_stored_claims_by_calendar_and_by_arguments_stay_completed(store, start_client):
+    store.restore()
+    client = start_client(__version__, store.recording["name"])
+    for per in CALENDARS:
+        assert client(f"claim-calendar 2020-03-29T21:59Z {per}") is None
+        assert client(f"claim-calendar 2020-04-01T12:00Z {per}") is not None
+    assert client("call 7") is None
+    assert client("call 8") is not None

@@ -1,4 +1,4 @@
-"""The specs, scripts, services, wheels and stored files of releases debf372c and 0.2.0 keep working."""
+"""The specs, scripts, services, wheels and stored files of releases debf372c and later keep working."""
 
 import json
 import os
@@ -14,13 +14,15 @@ from oneleader.spec.builtin import list_builtin_specs
 from oneleader.spec.identity import spec_names
 from oneleader.spec.typecheck import load
 from tests.cli.nodes import PATIENCE
+from tests.paths import ROOT
 from tests.released.nodes import cluster
-from tests.released.places import DEBF372C, V0_2_0
+from tests.released.places import DEBF372C, V0_2_0, V0_3_0, locate_programs
 from tests.released.questions import describe_interface, keys_of, names_of_metrics, told
 from tests.released.today import answer
 from tests.support.ports import free_ports
 
-with_each_release = pytest.mark.parametrize("release", [DEBF372C, V0_2_0], ids=lambda release: release.name)
+RELEASES = (DEBF372C, V0_2_0, V0_3_0)
+with_each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 
 
 def read_recording(name, release=DEBF372C):
@@ -28,7 +30,7 @@ def read_recording(name, release=DEBF372C):
 
 
 def released_package(protocol, release=DEBF372C):
-    (wheel,) = release.glob(f"{protocol}_election-*.whl")
+    (wheel,) = locate_programs(release).glob(f"{protocol}_election-*.whl")
     return f"{protocol}_election", str(wheel)
 
 
@@ -69,10 +71,17 @@ def test_documented_runtime_modules_keep_their_public_names(release):
             assert hasattr(reduce(getattr, owners, imported), attribute), f"{module}.{name}"
 
 
-@pytest.mark.parametrize("path", read_recording("api", V0_2_0))
-def test_documented_name_keeps_its_interface(path):
+@pytest.mark.parametrize(
+    ("release", "path"),
+    [
+        pytest.param(release, path, id=f"{release.name} {path}")
+        for release in (V0_2_0, V0_3_0)
+        for path in read_recording("api", release)
+    ],
+)
+def test_documented_name_keeps_its_interface(release, path):
     module, _, name = path.rpartition(".")
-    before, now = read_recording("api", V0_2_0)[path], describe_interface(getattr(import_module(module), name))
+    before, now = read_recording("api", release)[path], describe_interface(getattr(import_module(module), name))
     assert now["positional"][: len(before["positional"])] == before["positional"]
     assert set(before["keywords"]) <= {*now["keywords"], *now["positional"]}
     assert set(now["required"]) <= set(before["required"])
@@ -93,9 +102,17 @@ def test_saved_counterexample_replays(spec, trace, release):
 
 
 @pytest.mark.parametrize(("spec", "trace", "version"), [("restless", "stays", 2), ("sluggish", "bounded-response", 3)])
-def test_saved_counterexample_in_a_later_format_replays(spec, trace, version):
-    assert read_recording(trace, V0_2_0)["version"] == version
-    assert answer("replay", str(V0_2_0 / f"{spec}.elect"), str(V0_2_0 / f"{trace}.json"))[0] == 0
+@pytest.mark.parametrize("release", [V0_2_0, V0_3_0], ids=lambda release: release.name)
+def test_saved_counterexample_in_a_later_format_replays(release, spec, trace, version):
+    assert read_recording(trace, release)["version"] == version
+    assert answer("replay", str(release / f"{spec}.elect"), str(release / f"{trace}.json"))[0] == 0
+
+
+@pytest.mark.parametrize("log_map", ["etcd", str(V0_3_0 / "logs" / "etcd.toml")], ids=["by name", "released copy"])
+def test_released_log_map_explains_a_real_cluster(log_map):
+    logs = sorted(map(str, (ROOT / "tests/modelcheck/log_validation/recordings/etcd-text-3").glob("*.log.xz")))
+    status, output = answer("validate-trace", "etcd_raft", "--logs", log_map, *logs)
+    assert status == 0, output
 
 
 @pytest.mark.parametrize("runtime", ["released", "current"])
@@ -113,16 +130,18 @@ def test_service_runs_on_the_documented_api(runtime, current_package, tmp_path):
     assert observed["simulated_leaders"] == 1
 
 
+@pytest.mark.slow_for("b9ec1d80 production_members")
 @pytest.mark.parametrize(
     ("release", "protocol"),
     [
         pytest.param(release, protocol, id=f"{release.name} {protocol}")
-        for release in (DEBF372C, V0_2_0)
+        for release in RELEASES
         for protocol in read_recording("served", release)
+        if protocol in list_builtin_specs()
     ],
 )
 def test_cluster_upgrades_node_by_node_from_released_state(release, protocol, current_package, tmp_path):
-    for path in (release / protocol).glob("node*"):
+    for path in (locate_programs(release) / protocol).glob("node*"):
         shutil.copy(path, tmp_path)
     traces = sorted(tmp_path.glob("*.trace"))
     token = find_highest_token(traces)

@@ -9,13 +9,13 @@ from oneleader.tools.report.html import render_page
 from oneleader.tools.report.model import Fact
 from oneleader.tools.report.verify import ASSET, parse_report
 from tests.modelcheck.proof.certificate.write_support import changed
-from tests.released.places import AB86A01, DEBF372C, V0_2_0
+from tests.released.places import AB86A01, DEBF372C, V0_2_0, V0_3_0
 from tests.released.proofs_support import check_report, read_report, recheck, unpack
 
 RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificate.tar.xz"]
 
 
-@pytest.mark.slow_for("timed", "5a99942a timed")
+@pytest.mark.slow_for("timed", "5a99942a timed", "b9ec1d80")
 @pytest.mark.parametrize(
     "archive",
     [
@@ -23,8 +23,9 @@ RAFT_CERTIFICATES = [AB86A01 / "certificate-raft.tar.gz", DEBF372C / "certificat
         DEBF372C / "certificate-timed.tar.xz",
         V0_2_0 / "certificate.tar.xz",
         V0_2_0 / "certificate-timed.tar.xz",
+        V0_3_0 / "certificate.tar.xz",
     ],
-    ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed"],
+    ids=["ab86a01", "debf372c", "timed", "5a99942a", "5a99942a timed", "b9ec1d80"],
 )
 def test_released_certificate_holds(archive, tmp_path):
     status, result = recheck(unpack(archive, tmp_path))
@@ -33,6 +34,20 @@ def test_released_certificate_holds(archive, tmp_path):
     assert result["goals"] > result["obligations"] > 10
     if archive.parent == AB86A01:
         assert result["stored_obligations"] == "different"
+    if archive.parent == V0_3_0:
+        assert [entry["name"] for entry in result["guarantees"] if entry["proved"]] == [
+            "one-leader-at-a-time",
+            "rejoin",
+        ]
+
+
+@pytest.mark.slow
+def test_released_certificate_with_vote_counters_holds(tmp_path):
+    certificate = unpack(V0_3_0 / "certificate-counters.tar.xz", tmp_path)
+    assert (certificate / "counters").is_dir()
+    status, result = recheck(certificate)
+    assert (status, result["wrong"], result["open"]) == (0, [], [])
+    assert result["claimed_for"][0].startswith("any")
 
 
 @pytest.mark.slow_beyond(1)
@@ -89,7 +104,7 @@ def test_tampered_released_certificate_is_rejected(archive, tampering, tmp_path)
 
 
 @pytest.mark.parametrize("name", ["eldest", "vote_forgotten", pytest.param("raft", marks=pytest.mark.slow)])
-@pytest.mark.parametrize("release", [DEBF372C, V0_2_0], ids=lambda release: release.name)
+@pytest.mark.parametrize("release", [DEBF372C, V0_2_0, V0_3_0], ids=lambda release: release.name)
 def test_released_report_holds(release, name, tmp_path):
     status, output = check_report(read_report(name, release), tmp_path)
     assert status == 0, output
