@@ -137,7 +137,7 @@ def _list_guarantees(results: Sequence[GuaranteeResult]) -> Iterator[str]:
     proved = [result.guarantee for result in results if not result.unmet]
     for result in results:
         if not result.unmet:
-            yield f"{describe_claim(result.guarantee, result.largest)}, if:"
+            yield f"among generated nodes, {describe_claim(result.guarantee, result.largest)}, if:"
             yield from (f"  - {assumption}" for assumption in list_assumptions(result.guarantee, proved))
 
 
@@ -361,21 +361,22 @@ def _state_verdict(proof: Proof, failure: ProofFailure | None) -> str:
         recovery = summarize_recovery([(recovery.goal, recovery.size) for recovery in proof.recovery])
         return (
             f"{name}: {describe_safety(proof)}"
-            + (f", and {exclusive}" if exclusive else "")
+            + (f"; {exclusive}" if exclusive else "")
             + (f"; {recovery}" if recovery else "")
         )
     partly = f" for {unknown} (proved for {proved})" if proved else ""
-    only = f"; the safety properties are not proved, but the lease layer ensures {exclusive}" if exclusive else ""
+    only = f"; the safety properties are not proved, but {exclusive}" if exclusive else ""
     if proof.reduced is not None:
         only = "; only some safety properties are proved"
-        only += f", and the lease layer ensures {exclusive}" if exclusive else ""
+        only += f", and {exclusive}" if exclusive else ""
     return f"{name}: unknown{partly}{only}"
 
 
 def _summarize_exclusivity(results: Sequence[GuaranteeResult]) -> str:
     for result in results:
         if result.guarantee is Guarantee.EXCLUSIVE and not result.unmet:
-            return "at most one leader at a time" + (f" for up to {result.largest} nodes" if result.largest else "")
+            nodes = f"up to {result.largest} generated nodes" if result.largest else "generated nodes"
+            return f"{nodes} have at most one leader at a time"
     return ""
 
 

@@ -19,6 +19,7 @@ from oneleader.api.errors import (
     require_child_processes,
     require_positive,
 )
+from oneleader.api.guarantees import prove_node_guarantees
 from oneleader.api.results import Counterexample, Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof import counterexamples
@@ -28,7 +29,6 @@ from oneleader.modelcheck.proof.certificate.write import CertificateOptions, che
 from oneleader.modelcheck.proof.counterexamples import ProofFailure
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
 from oneleader.modelcheck.proof.inferred_clauses import append_user_clauses, format_clauses
-from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
 from oneleader.modelcheck.proof.prove import ProofOptions, ProofTask, prove_or_refute
 from oneleader.modelcheck.proof.result import Proof
 from oneleader.modelcheck.proof.scope import ANY, MAX_SIZE
@@ -238,7 +238,7 @@ def run_proof(plan: ProofPlan, run: RunContext, on_safety: Callable[[Proof], Non
         proof, failure = prove_or_refute(task, run)
         if failure is None or not failure.is_real:
             run.check()
-            proof = replace(proof, guarantees=prove_guarantees(protocol))
+            proof = replace(proof, guarantees=prove_node_guarantees(protocol))
     except UnprovableError as problem:
         place = f":{problem.span.line}:{problem.span.column}" if problem.span.line else ""
         raise InputError(f"{protocol.source.name}{place}: proofs do not support {problem.reason}") from None

@@ -15,6 +15,7 @@ from oneleader.api.errors import (
     require_child_processes,
     require_positive,
 )
+from oneleader.api.guarantees import withdraw_vacuous_guarantees
 from oneleader.api.results import Progress, Result, ignore
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.as_text import describe_recheck
@@ -108,4 +109,4 @@ def run_recheck(
         raise InputError(str(problem)) from None
     except MissingSolverError as problem:
         raise MissingDependencyError(str(problem)) from None
-    return RecheckResult(rechecked, protocol, time.monotonic() - began)
+    return RecheckResult(withdraw_vacuous_guarantees(rechecked), protocol, time.monotonic() - began)

@@ -16,6 +16,7 @@ from oneleader.cli.report import build_report
 from oneleader.cli.report_sections import try_generate_node, try_generate_node_for_format_1
 from oneleader.cli.resume import open_run
 from oneleader.modelcheck.base.run import RunContext
+from oneleader.modelcheck.proof.layers.claims import TITLES
 from oneleader.modelcheck.proof.solvers import MissingSolverError
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.render import sanitize_line
@@ -32,6 +33,7 @@ SECONDS = 120.0
 
 Each of the solver's strategies gets a fifth of the limit, and one recovery proof of `production` needs five seconds.
 """
+PDF_SIGNATURE = b"%PDF-"
 MAX_PRINTED_DIFFERENCES = 20
 """The maximum number of differences to print."""
 
@@ -74,11 +76,20 @@ def _load_report(file: Path) -> ReceivedReport:
     with exit_on_error(str(file)):
         if file.is_dir():
             fail(f"{file} is a directory, not a report; to verify a certificate, use `oneleader recheck`")
+        if _is_pdf(file):
+            fail(f"{file} is a PDF, and only an HTML report can be verified; ask its author for the HTML version")
         text = read_text(file)
     try:
         return parse_report(text)
     except InvalidReportError as error:
         fail(f"{file}: {error}")
+
+
+def _is_pdf(file: Path) -> bool:
+    if not file.is_file():  # A pipe can be read only once.
+        return False
+    with file.open("rb") as opened:
+        return opened.read(len(PDF_SIGNATURE)) == PDF_SIGNATURE
 
 
 def _recheck_certificate(received: ReceivedReport, protocol: Protocol, context: RunContext) -> RecheckSummary | None:
@@ -128,6 +139,9 @@ def _report_and_exit(
                 f"  {sanitize_line(received.report.made_by)} wrote the report. Its claims and results "
                 "were computed again."
             )
+            if rechecked is not None and rechecked.found.guarantees:
+                titles = " and ".join(TITLES[entry.guarantee] for entry in rechecked.found.guarantees)
+                print(f"  What it says about {titles} holds only for nodes that Oneleader generates from the spec.")
             if unverified:
                 print(f"  NOT verified, because they differ from what this version computes: {', '.join(unverified)}.")
         if not errors and not unconfirmed and received.measured:

@@ -17,6 +17,7 @@ from oneleader.tools.report.archive import pack_directory, unpack
 from oneleader.tools.report.build import COMPARISON, SIMULATION
 from oneleader.tools.report.html import render_page
 from oneleader.tools.report.verify import parse_report
+from tests.golden import assert_golden
 from tests.modelcheck.proof.certificate.write_support import SPEC, changed
 from tests.paths import ROOT
 from tests.support.commands import run_cli
@@ -34,7 +35,8 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
     assert made.returncode == 0, made.stderr
     claim = made.stdout.splitlines()[0]
     assert claim.startswith(
-        "For any number of nodes, under message loss, duplication and reordering, there is at most one leader per "
+        "For any number of nodes, under message loss, duplication, reordering and partitions, there is at most one "
+        "leader per "
     )
     page = tmp_path / "one_vote-report.html"
 
@@ -46,7 +48,7 @@ def test_report_check_accepts_original_and_rejects_forgery(tmp_path: Path) -> No
 
     text = page.read_text()
     assert "for 1 node; 2 nodes; 3 nodes; 4 nodes; 5 nodes," in text
-    page.write_text(text.replace("duplication and reordering, there", "duplication, reordering and restarts, there"))
+    page.write_text(text.replace("reordering and partitions, there", "reordering, partitions and restarts, there"))
     forged = run("--check", page.name, cwd=tmp_path)
     assert forged.returncode == 1
     assert "restarts" in forged.stdout
@@ -106,3 +108,10 @@ def test_report_for_violated_spec_exits_with_1(tmp_path: Path) -> None:
 def test_only_earlier_formats_omit_simulation_and_comparison_for_given_constants() -> None:
     assert find_unavailable_sections(api.load("priority"), Mock()) == {}
     assert set(find_unavailable_sections(api.load("priority"), Mock(), 2)) == {SIMULATION, COMPARISON}
+
+
+def test_report_check_refuses_a_pdf(tmp_path: Path) -> None:
+    (tmp_path / "report.pdf").write_bytes(b"%PDF-1.4\n%\xd3\xeb\xe9\xe1\n")
+    refused = run("--check", "report.pdf", cwd=tmp_path)
+    assert refused.returncode == 2
+    assert_golden(ROOT / "tests/cli/golden/report_check_pdf.txt", refused.stderr)

@@ -25,6 +25,7 @@ ASSUMPTIONS = {
         "at most one process runs under each name at a time",
     ),
 }
+TITLES = {Guarantee.EXCLUSIVE: "one leader at a time", Guarantee.REJOIN: "safe rejoining after a lost disk"}
 CONSEQUENCES = {
     Guarantee.EXCLUSIVE: "there may be more than one leader at a time",
     Guarantee.REJOIN: "a node cannot rejoin under its name after it loses its disk",
@@ -43,11 +44,19 @@ def list_assumptions(guarantee: Guarantee, proved: Collection[Guarantee]) -> tup
     return *ASSUMPTIONS[guarantee], "no node runs again under its name after it loses its disk"
 
 
+def describe_missing_node(guarantee: Guarantee, obstacle: str) -> str:
+    """Explain that a guarantee does not apply, because no node can be generated from the spec."""
+    return f"{TITLES[guarantee]}, which only generated nodes guarantee: {obstacle}"
+
+
 def describe_unmet(protocol: Protocol, results: Iterable[GuaranteeResult]) -> Iterator[str]:
     """Explain each guarantee that was not proved for a spec whose nodes would be expected to have it."""
     if protocol.leader is None or protocol.leader.confirmed_by is None:
         return
     for result in results:
-        # Changing members replace a node instead of letting it rejoin.
-        if result.unmet and (result.guarantee is Guarantee.EXCLUSIVE or result.largest is None):
+        if result.guarantee is Guarantee.REJOIN and result.largest is not None:
+            continue  # Changing members replace a node instead of letting it rejoin.
+        if result.obstacle:
+            yield describe_missing_node(result.guarantee, result.obstacle)
+        elif result.unmet:
             yield f"{CONSEQUENCES[result.guarantee]}, because it is not proved that {result.unmet}"

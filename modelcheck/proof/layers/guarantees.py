@@ -68,12 +68,13 @@ class GuaranteeResult:
     """Whether a guarantee is proved for a spec.
 
     `unmet` is the first obligation that was not proved, or empty. `largest` is the largest number of nodes that the
-    proof covers, or None for any number.
+    proof covers, or None for any number. `obstacle` says why no node can be generated, if that is what is unmet.
     """
 
     guarantee: Guarantee
     unmet: str
     largest: int | None
+    obstacle: str = ""
 
 
 def list_guarantees(protocol: Protocol) -> tuple[Guarantee, ...]:

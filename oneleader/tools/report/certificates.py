@@ -8,13 +8,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from oneleader import __version__
+from oneleader.api.guarantees import find_generation_obstacle, prove_node_guarantees
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.proof.certificate.manifest import CertificateContents, InvalidCertificateError, read_manifest
 from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict, recheck
 from oneleader.modelcheck.proof.certificate.verify_size import Cvc5Options, SizeCheckResult
 from oneleader.modelcheck.proof.certificate.write import CertificateOptions, save_certificate
 from oneleader.modelcheck.proof.encode.setting import UnprovableError
-from oneleader.modelcheck.proof.layers.guarantees import prove_guarantees
+from oneleader.modelcheck.proof.layers.claims import TITLES
 from oneleader.modelcheck.proof.networks import includes_own_network
 from oneleader.modelcheck.proof.own_clauses import prove_from_stored
 from oneleader.modelcheck.proof.prove import ProofOptions, prove
@@ -53,7 +54,7 @@ def build_certificate(protocol: Protocol, run: RunContext, refutations: bool = F
         proof = add_recovery(proof, options, proving)
     except UnprovableError:
         return None
-    proof = replace(proof, guarantees=prove_guarantees(protocol))
+    proof = replace(proof, guarantees=prove_node_guarantees(protocol))
     if not proof.is_certifiable:
         return None
     with tempfile.TemporaryDirectory() as temp_dir:
@@ -107,11 +108,22 @@ def recheck_archive(content: bytes, protocol: Protocol, seconds: float, run: Run
             raise InvalidArchiveError(str(problem).replace(f"{temp_dir}/", "")) from None
         if result.wrong:
             return RecheckSummary(None, result, result.wrong)
+        if result.guarantees and (obstacle := find_generation_obstacle(protocol)) is not None:
+            return RecheckSummary(None, result, _explain_missing_node(result, obstacle))
         claimed = read_manifest(folder)
         if not _covers_spec_environment(claimed, protocol):
             return RecheckSummary(None, result, (OTHER_WORLD,))
         whole = check(Source(protocol.source.name, read_text(folder / "proof.elect")))[0]
         return RecheckSummary(CertificateArchive(claimed, whole, content), result)
+
+
+def _explain_missing_node(result: CertificateVerdict, obstacle: str) -> tuple[str, ...]:
+    """Return the reasons to reject a report that states guarantees of generated nodes as if the spec had them."""
+    return (
+        *(f"it claims {TITLES[entry.guarantee]}, which only generated nodes guarantee" for entry in result.guarantees),
+        f"no node can be generated from this spec: {obstacle}",
+        "to state only what holds for the spec itself, write the report again with this version",
+    )
 
 
 def _covers_spec_environment(claimed: CertificateContents, protocol: Protocol) -> bool:

@@ -25,6 +25,7 @@ from oneleader.tools.report.evidence import SOMEBODY_LEADS, Evidence, ProvedProp
 from oneleader.tools.report.guarantees import claim_exclusivity, claim_rejoining
 from oneleader.tools.report.model import Claim, ClaimStatus, Statement, state
 from oneleader.tools.report.phrases import (
+    covers_partitions,
     describe_bounded_sizes,
     describe_count,
     describe_environment,
@@ -117,7 +118,9 @@ def _describe_proofs(evidence: Evidence) -> Iterator[Statement]:
     for proof in evidence.believed:
         if not proof.sizes or not (guarantee := _describe_guarantee(protocol, proof.properties)):
             continue
-        world = describe_environment(proof.network, proof.faults, timed=protocol.timed)
+        excludes_partitions = not proof.without.isdisjoint((FaultKind.PARTITION, FaultKind.CUT))
+        with_partitions = covers_partitions(protocol, proof.network) and not excludes_partitions
+        world = describe_environment(proof.network, proof.faults, timed=protocol.timed, with_partitions=with_partitions)
         if proof.without:
             excluded = tuple(map(name_fault, _sort_faults(proof.without)))
             world = state("environment.without", environment=world, faults=excluded)

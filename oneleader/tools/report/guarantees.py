@@ -22,7 +22,9 @@ def claim_exclusivity(evidence: Evidence) -> Iterator[Statement]:
         yield state(
             "claim.exclusive",
             sizes=_describe_sizes(evidence.protocol),
-            environment=describe_environment(WEAKEST_NETWORK, [Fault(FaultKind.RESTART)], timed=False),
+            environment=describe_environment(
+                WEAKEST_NETWORK, [Fault(FaultKind.RESTART)], timed=False, with_partitions=True
+            ),
             drift_percent=DRIFT_PERCENT,
             cleanup_ms=CLEANUP_MS,
         )

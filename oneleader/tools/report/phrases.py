@@ -125,10 +125,27 @@ def _is_within(model: Model, other: Model) -> bool:
     )
 
 
-def describe_environment(network: Network, faults: Iterable[Fault], *, timed: bool) -> Statement:
-    """Describe the network and faults, as in `under message loss, duplication, reordering and restarts`."""
+def covers_partitions(protocol: Protocol, network: Network) -> bool:
+    """Return whether every run with partitions is also a run of `network` without them.
+
+    A partition drops the messages that cross it, or holds them back until it heals. The network must therefore be free
+    to lose any message, and to delay any message without limit.
+    """
+    has_delay_limit = protocol.timing is not None and protocol.timing.delay is not None
+    return (network.loss or network.is_growing_set) and not has_delay_limit
+
+
+def describe_environment(
+    network: Network, faults: Sequence[Fault], *, timed: bool, with_partitions: bool = False
+) -> Statement:
+    """Describe the network and faults, as in `under message loss, duplication, reordering and restarts`.
+
+    `with_partitions` also names partitions, unless `faults` has its own entry for them.
+    """
     of_network = [state(f"network.{flag}") for flag in NETWORK_FAULTS if getattr(network, flag)]
     of_network[:1] = [state("network.first", fault=fault) for fault in of_network[:1]]
+    if with_partitions and all(fault.kind is not FaultKind.PARTITION for fault in faults):
+        of_network.append(state("network.partitions"))
     assumed = (*of_network, *(_describe_fault(fault) for fault in faults if fault.up_to != 0))
     kind = "unreliable" if of_network else "reliable" if assumed else "perfect"
     environment = state(f"environment.{kind}", faults=assumed)

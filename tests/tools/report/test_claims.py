@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import product
+from pathlib import Path
 
 import pytest
 
@@ -21,6 +22,7 @@ from oneleader.tools.report.evidence import Evidence
 from oneleader.tools.report.guarantees import list_lease_terms
 from oneleader.tools.report.model import ClaimStatus
 from oneleader.tools.report.wording import load_wording
+from tests.golden import assert_golden
 from tests.tools.report.made import HOLDS, LEADS, LEASE, RAFT, RING, explored, proved, verdict, without
 
 
@@ -47,7 +49,7 @@ def test_proof_for_any_size_is_claimed_in_one_sentence() -> None:
     checked = verdict(RAFT, explored(RAFT, (3,)))
     evidence = Evidence(RAFT, (checked,), (proved(RAFT, (3,), (None,)),))
     claim = "there is at most one leader per term: proved, Oneleader 1.2.3"
-    under = "under message loss, duplication, reordering and restarts"
+    under = "under message loss, duplication, reordering, partitions and restarts"
     said = f"For any number of nodes, {under}, {claim}, spec {hash_of(RAFT)}."
     assert first(evidence) == (ClaimStatus.PROVED, said)
 
@@ -202,3 +204,31 @@ def test_expected_failover_follows_from_the_default_timers() -> None:
     production, _ = load(list_builtin_specs()["production"])
     *_, failover = list_lease_terms(Evidence(production, guarantees=(Guarantee.EXCLUSIVE,)))
     assert failover.text.values == {"promise_ms": 408, "failover_ms": 380}
+
+
+@pytest.mark.parametrize(
+    ("network", "has_delay", "excluded", "count"),
+    [
+        (Network(loss=True, duplication=False, reordering=False), False, (), 1),
+        (Network(loss=False, duplication=True, reordering=True), False, (), 1),
+        (Network(loss=False, duplication=False, reordering=True), False, (), 0),
+        (Network(loss=True, duplication=False, reordering=True), True, (), 0),
+        (Network(loss=True, duplication=True, reordering=True), False, (FaultKind.CUT,), 0),
+    ],
+    ids=["loss", "growing set", "no loss", "bounded delay", "without cut"],
+)
+def test_proof_names_partitions_only_if_its_network_covers_them(network, has_delay, excluded, count) -> None:
+    protocol = replace(LEASE, network=network, timing=replace(LEASE.timing, delay=1000 if has_delay else None))
+    proof = without(replace(proved(protocol, (2, 1, 1)), faults=()), *excluded)
+    assert first(Evidence(protocol, proved=(proof,)))[1].count("partitions") == count
+
+
+def test_declared_partitions_are_named_once() -> None:
+    proof = replace(proved(RAFT, (None,)), faults=(Fault(FaultKind.PARTITION),))
+    assert first(Evidence(RAFT, proved=(proof,)))[1].count("partitions") == 1
+
+
+def test_guarantees_are_claimed_for_generated_nodes() -> None:
+    evidence = Evidence(RAFT, proved=(proved(RAFT, (None,)),), guarantees=tuple(Guarantee))
+    sentences = "".join(f"{claim.text}\n" for claim in build_claims(evidence, "1.2.3"))
+    assert_golden(Path(__file__).parent / "golden" / "guarantees.txt", sentences.replace(hash_of(RAFT), "HASH"))

@@ -1,0 +1,54 @@
+"""Claim the guarantees of the runtime only for specs from which a node can be generated.
+
+The prover checks a spec's obligations for them, but only a generated node runs the protocols that give them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from oneleader.modelcheck.proof.layers.claims import describe_missing_node
+from oneleader.modelcheck.proof.layers.guarantees import GuaranteeResult, prove_guarantees
+from oneleader.spec.protocol import Protocol
+
+if TYPE_CHECKING:
+    from oneleader.modelcheck.proof.certificate.recheck import CertificateVerdict
+
+
+def find_generation_obstacle(protocol: Protocol) -> str | None:
+    """Return why no node can be generated from a spec, or None if the generator accepts it."""
+    # Most proofs never need the generator, which is slow to import.
+    from oneleader.codegen.python.expressions import UnsupportedConstructError
+    from oneleader.codegen.python.module import generate_modules
+
+    try:
+        generate_modules(protocol, ".runtime")
+    except UnsupportedConstructError as problem:
+        return f"code generation does not support {problem}"
+    return None
+
+
+def prove_node_guarantees(protocol: Protocol) -> tuple[GuaranteeResult, ...]:
+    """Prove the guarantees of the nodes that are generated from a spec. Raises MissingSolverError."""
+    results = prove_guarantees(protocol)
+    if all(result.unmet for result in results) or (obstacle := find_generation_obstacle(protocol)) is None:
+        return results
+    unmet = f"a node can be generated from the spec ({obstacle})"
+    return tuple(replace(result, unmet=unmet, obstacle=obstacle) for result in results)
+
+
+def withdraw_vacuous_guarantees(verdict: CertificateVerdict) -> CertificateVerdict:
+    """Remove from a verdict the guarantees about generated nodes, if its spec cannot have such nodes.
+
+    Release 0.3.0 wrote such certificates. Their claims about the spec itself are unaffected.
+    """
+    if not verdict.guarantees or verdict.spec is None or (obstacle := find_generation_obstacle(verdict.spec)) is None:
+        return verdict
+    withdrawn = tuple(describe_missing_node(result.guarantee, obstacle) for result in verdict.guarantees)
+    nothing_left = (
+        () if verdict.claims else ("the certificate claims only guarantees of nodes that cannot be generated",)
+    )
+    return replace(
+        verdict, guarantees=(), left_open=(*verdict.left_open, *withdrawn), wrong=(*verdict.wrong, *nothing_left)
+    )

@@ -1,0 +1,82 @@
+"""One leader at a time is a guarantee of generated nodes, so a spec that cannot be generated does not get it."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from oneleader import api
+from oneleader.api.guarantees import find_generation_obstacle, prove_node_guarantees, withdraw_vacuous_guarantees
+from oneleader.tools.report.archive import unpack
+from oneleader.tools.report.verify import parse_report
+from tests.golden import assert_golden
+from tests.paths import ROOT
+from tests.released.places import V0_3_0
+from tests.released.proofs_support import check_report, read_report
+from tests.released.today import answer
+
+CHOOSER = V0_3_0 / "chooser.elect"
+GOLDEN = ROOT / "tests" / "api" / "golden"
+WITHOUT_CHOICE = (
+    CHOOSER.read_text(encoding="utf-8")
+    .replace("    choose peer in node - {self}\n", "")
+    .replace("send request_vote(term) to peer", "broadcast request_vote(term)")
+)
+
+
+@pytest.mark.parametrize(
+    ("text", "is_proved"),
+    [(WITHOUT_CHOICE, True), (CHOOSER.read_text(encoding="utf-8"), False)],
+    ids=["generated", "choose"],
+)
+def test_guarantee_needs_a_spec_that_can_be_generated(text, is_proved):
+    exclusive, _ = prove_node_guarantees(api.parse(text))
+    assert (not exclusive.unmet) == is_proved
+
+
+def test_obstacle_is_the_reason_that_the_generator_gives(tmp_path):
+    protocol = api.parse(WITHOUT_CHOICE + "message Vote(term: nat)\non Vote(t) from peer: pass\n")
+    with pytest.raises(api.InputError) as refusal:
+        api.generate(protocol, tmp_path / "node")
+    assert str(refusal.value).endswith(find_generation_obstacle(protocol))
+
+
+@pytest.mark.slow
+def test_proof_and_certificate_omit_the_guarantees(tmp_path):
+    status, output = answer("prove", str(CHOOSER), "--sizes", "3", "--json", "--out", str(tmp_path / "proof"))
+    assert status == 0
+    assert [entry["proved"] for entry in json.loads(output)["guarantees"]] == [False, False]
+    assert "guarantees" not in json.loads((tmp_path / "proof" / "manifest.json").read_text(encoding="utf-8"))
+    lines = answer("prove", str(CHOOSER), "--sizes", "3")[1].splitlines(keepends=True)
+    gaps = next(number for number, line in enumerate(lines) if line.startswith("Not covered"))
+    assert_golden(GOLDEN / "prove_without_node.txt", "".join([*lines[gaps : gaps + 4], lines[-1]]))
+
+
+@pytest.mark.slow
+def test_report_claims_only_what_holds_for_the_spec(tmp_path):
+    assert answer("report", str(CHOOSER), "--out", str(tmp_path / "report.html"))[0] == 0
+    html = (tmp_path / "report.html").read_text(encoding="utf-8")
+    report = parse_report(html).report
+    assert [claim.text.values["claim"].kind for claim in report.claims] == ["claim.proved"]
+    assert "not_claimed.exclusivity" in [statement.kind for statement in report.not_claimed]
+    assert report.lease_terms == ()
+    assert check_report(html, tmp_path)[0] == 0
+
+
+@pytest.mark.slow
+def test_released_report_that_claims_a_guarantee_without_a_node_is_rejected(tmp_path):
+    status, output = check_report(read_report("chooser", V0_3_0), tmp_path)
+    assert status == 1
+    assert_golden(GOLDEN / "report_without_node.txt", output)
+
+
+@pytest.mark.slow
+def test_released_certificate_holds_without_its_guarantee(tmp_path):
+    folder = unpack(parse_report(read_report("chooser", V0_3_0)).certificate, tmp_path)
+    assert json.loads((folder / "manifest.json").read_text(encoding="utf-8"))["guarantees"]
+    result = api.recheck(folder)
+    assert (result.exit_status, result.to_json()["guarantees"], len(result.to_json()["left_open"])) == (0, [], 1)
+    assert "At run time" not in result.to_text()
+
+    guarantees = prove_node_guarantees(api.parse(WITHOUT_CHOICE))[:1]
+    assert not withdraw_vacuous_guarantees(replace(result.rechecked, guarantees=guarantees, claims=())).holds
