@@ -111,6 +111,8 @@ class Config(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="ke
     """How much any node's clock may run fast or slow, `1 %` by default."""
     tokens_above: Annotated[int, msgspec.Meta(ge=0, le=2**62)] = 0
     """A number that every later fencing token exceeds, for starting over after too many disks were lost."""
+    previous_spec: str | None = None
+    """The hash of the spec text that wrote the state file, for a file from a release that did not record it."""
 
 
 KEYS = tuple(field.encode_name for field in msgspec.structs.fields(Config))
@@ -318,6 +320,11 @@ def settings_of(config: Config, kinds: Mapping[str, Process[Any, Any]]) -> Setti
         _parse_address(config.http, "http")
     if config.tokens_above and kinds[me.kind].rejoining is None:
         raise ConfigError(f"tokens-above: nodes of {kinds[me.kind].protocol} cannot skip terms; remove this setting")
+    if config.previous_spec is not None and not re.fullmatch("[0-9a-f]{12,64}", config.previous_spec):
+        raise ConfigError(
+            f"previous-spec: invalid hash {config.previous_spec!r}; expected the 12 hexadecimal digits that the "
+            "previous package prints after `spec` for --version"
+        )
     if config.coordination is not None:
         return _validate_client_config(config, config.coordination, me, kinds)
     if config.lock is not None:

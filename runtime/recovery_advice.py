@@ -52,3 +52,20 @@ def advise_on_cluster_name(configured: str, stored: str) -> str:
         f"Do that only if this node has never taken part in `{configured}` with another state file:\n"
         "a node that forgets its votes can help elect a second leader."
     )
+
+
+def advise_on_previous_spec(configured: str | None) -> str:
+    """Return what to do about a state file that has another spec identity, and does not record its spec's text."""
+    change = "build the wheel with `oneleader bundle NEW_SPEC --upgrades OLD_SPEC`."
+    if configured is not None:
+        return (
+            f"`previous-spec` is `{configured}`, but this package was built from another text.\n"
+            f"Build it from the unchanged text. To change the spec, {change}"
+        )
+    # The expected hash is left out, because copying it from here would verify nothing.
+    return (
+        "A release before 0.4.0 wrote this file, and a fix in Oneleader can change the identity of an unchanged spec.\n"
+        "Set `previous-spec` to the spec hash that the previous package prints for `--version` and logs at startup.\n"
+        "If that is the hash of the same text, the node starts with all of its state.\n"
+        f"If you have changed the spec, also {change}"
+    )

@@ -7,6 +7,7 @@ import os
 import tempfile
 import time
 from collections.abc import Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from oneleader.runtime import membership, peer_registry, rollback_detection
 from oneleader.runtime.config import Settings
 from oneleader.runtime.lease import layer, mode
 from oneleader.runtime.process import Process
+from oneleader.runtime.recovery_advice import KEEP_FILE
 from oneleader.runtime.state_migration import describe_predecessor_state
 from oneleader.runtime.storage import APPLICATION_ID, Identity, Storage, journal_path, state_exists
 from oneleader.runtime.storage_errors import ForeignStateError, StorageError, describe_corruption
@@ -49,17 +51,25 @@ def open_state(settings: Settings, process: Process[Any, Any], path: Path, *, lo
     predecessor = describe_predecessor_state(process, identity, me, settings.everyone, log_takeover=log_takeover)
     initial_fields = peer_registry.create_initial_fields() | mode.create_initial_fields()
     after_loss = initial_fields | rollback_detection.mark_outdated(me) if can_rejoin(settings, process) else None
-    with contextlib.ExitStack() as on_failure:
-        try:
-            storage = Storage.open(path, identity, new=initial_fields, after_loss=after_loss, inherited=predecessor)
-            on_failure.callback(storage.close)
-            _decode_fields(process, storage.load())
-        except (msgspec.DecodeError, KeyError) as error:
-            raise ForeignStateError(
-                describe_corruption(path, f"a stored value does not match the spec ({error})")
-            ) from error
-        on_failure.pop_all()
-    return storage
+    previous_spec = settings.config.previous_spec
+    try:
+        return Storage.open(
+            path,
+            identity,
+            new=initial_fields,
+            after_loss=after_loss,
+            inherited=predecessor,
+            previous_spec=previous_spec,
+            validate=partial(_decode_fields, process),
+        )
+    except (msgspec.DecodeError, KeyError) as error:
+        problem = f"a stored value does not match the spec ({error})"
+        if previous_spec is None:
+            raise ForeignStateError(describe_corruption(path, problem)) from error
+        raise ForeignStateError(
+            f"{path} cannot be used: {problem}.\nCheck that `previous-spec` is the hash of the spec that wrote the "
+            f"file.\n{KEEP_FILE}"
+        ) from error
 
 
 def _decode_fields(process: Process[Any, Any], fields: Mapping[str, bytes]) -> None:

@@ -4,6 +4,10 @@ Stored data survives power loss, and checksums ensure that it is read back eithe
 
 A file belongs to one process of one cluster that runs one spec. Any other file is reported as an error and left
 untouched, because a node that forgot its vote, or adopted another node's, could elect a second leader.
+
+A file records every identifier of its spec, including the hash of the text. It therefore still opens when a fix in
+Oneleader gives the same text another identity. Releases before 0.4.0 recorded only the identity, so for their files the
+operator supplies the hash, in the setting `previous-spec`.
 """
 
 from __future__ import annotations
@@ -14,15 +18,15 @@ import sqlite3
 import stat
 import tempfile
 import threading
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import TracebackType
 from typing import Final, Protocol, Self
 
 from oneleader.runtime.file_lock import FileLock, lock_database
 from oneleader.runtime.process import Name
-from oneleader.runtime.recovery_advice import CHANGE_MEMBERS, KEEP_FILE, advise_on_cluster_name
+from oneleader.runtime.recovery_advice import CHANGE_MEMBERS, KEEP_FILE, advise_on_cluster_name, advise_on_previous_spec
 from oneleader.runtime.sqlite_version import require_supported_sqlite
 from oneleader.runtime.storage_errors import ForeignStateError as ForeignStateError
 from oneleader.runtime.storage_errors import StorageError as StorageError
@@ -40,6 +44,10 @@ FORMAT: Final = 2
 """The version of the file format. Version 1 identified a spec by the hash of its source text."""
 READABLE_FORMATS: Final = (1, FORMAT)
 """The format versions that can be opened. An older file is upgraded when it is opened."""
+TEXT_HASH: Final = "spec_sha256"
+"""The row that identifies the spec in format version 1."""
+ALIASES: Final = "spec_aliases"
+"""The row with the spec's further identifiers. Releases before 0.4.0 can read a file with it, and remove it."""
 APPLICATION_ID: Final = 0x4F4E4C44
 """The application ID in the SQLite header that marks a state file."""
 FOUNDED_BY: Final = ", founded by "
@@ -157,7 +165,8 @@ def describe_identity(identity: Identity) -> dict[str, str]:
 
 
 def identity_rows(identity: Identity) -> list[Row]:
-    return [row(IDENTITY, name, text.encode()) for name, text in describe_identity(identity).items()]
+    stored = {**describe_identity(identity), ALIASES: " ".join(identity.spec[1:])}
+    return [row(IDENTITY, name, text.encode()) for name, text in stored.items()]
 
 
 def field_rows(fields: Mapping[str, bytes]) -> list[Row]:
@@ -196,6 +205,8 @@ class Storage:
         new: Mapping[str, bytes] | None = None,
         after_loss: Mapping[str, bytes] | None = None,
         inherited: PredecessorState | None = None,
+        previous_spec: str | None = None,
+        validate: Callable[[Mapping[str, bytes]], None] = lambda _: None,
     ) -> Storage:
         """Open a state file, creating it if necessary.
 
@@ -208,6 +219,8 @@ class Storage:
             new: The initial fields of a newly created file.
             after_loss: The initial fields if only the journal of an earlier file is left. By default, that is an error.
             inherited: A predecessor's state to accept as well. It is migrated, and then belongs to `identity`.
+            previous_spec: The start of the hash of the spec text that wrote the file, if the file does not record it.
+            validate: A function that raises if the fields are unusable. The file is then left as it was.
 
         Raises:
             ForeignStateError: The file is damaged or belongs to another process.
@@ -242,12 +255,18 @@ class Storage:
             on_failure.callback(connection.close)
             _lock_file(path, connection)
             stored_identity, fields = _read(path, connection)
+            accepted = (identity,) if inherited is None else (identity, inherited.identity)
+            stored_identity = _add_text_hash(path, stored_identity, accepted, previous_spec)
             if inherited is not None and not _find_mismatches(inherited.identity, stored_identity):
                 fields = dict(inherited.taken(fields))
             elif inherited is not None and _find_mismatches(inherited.identity, stored_identity) == ["size"]:
                 _check_identity(path, inherited.identity, stored_identity, inherited.other_size)
             else:
                 _check_identity(path, identity, stored_identity)
+            if not _find_mismatches(identity, stored_identity) and stored_identity["spec"] not in identity.spec:
+                # The release that wrote the file knows only this identity, and needs it for a rollback.
+                identity = replace(identity, spec=(stored_identity["spec"], *identity.spec))
+            validate(fields)
             _sync_to_disk(path, connection)
             _update_identity(path, connection, identity, fields)
             on_failure.pop_all()
@@ -478,8 +497,8 @@ def _read(path: Path, connection: sqlite3.Connection) -> tuple[Mapping[str, str]
         stored_identity, fields = verify_rows(rows)
     except CorruptRowsError as damage:
         raise ForeignStateError(describe_corruption(path, str(damage))) from damage
-    if "spec_sha256" in stored_identity:  # format version 1
-        stored_identity = {**stored_identity, "spec": stored_identity["spec_sha256"]}
+    if TEXT_HASH in stored_identity:
+        stored_identity = {**stored_identity, "spec": stored_identity[TEXT_HASH]}
     return stored_identity, fields
 
 
@@ -510,7 +529,29 @@ def _find_mismatches(identity: Identity, stored: Mapping[str, str]) -> list[str]
     """Return the names of the identity attributes that differ from the stored ones."""
     expected = describe_identity(identity)
     names = [name for name in expected if stored.get(name) != expected[name]]
-    return [name for name in names if name != "spec" or stored.get(name) not in identity.spec]
+    stored_specs = {stored.get("spec"), *stored.get(ALIASES, "").split()}
+    return [name for name in names if name != "spec" or stored_specs.isdisjoint(identity.spec)]
+
+
+def _add_text_hash(
+    path: Path, stored: Mapping[str, str], accepted: Sequence[Identity], previous_spec: str | None
+) -> Mapping[str, str]:
+    """Complete the identity of a file that lacks the hash of its spec's text, and would be refused without it.
+
+    Raises:
+        ForeignStateError: Only the spec differs, and `previous_spec` is not the text hash of an accepted spec.
+    """
+    mismatches = [_find_mismatches(identity, stored) for identity in accepted]
+    if ALIASES in stored or TEXT_HASH in stored or [] in mismatches or ["spec"] not in mismatches:
+        return stored
+    candidates = [identity for identity, names in zip(accepted, mismatches, strict=True) if names == ["spec"]]
+    for name in (name for identity in candidates for name in identity.spec):
+        if previous_spec and name.startswith(previous_spec):
+            return {**stored, ALIASES: name}
+    raise ForeignStateError(
+        f"{path} holds the state of another spec: expected spec `{candidates[0].spec[0]}`, found "
+        f"`{stored.get('spec', '')}`.\n{advise_on_previous_spec(previous_spec)}\n{KEEP_FILE}"
+    )
 
 
 def _check_identity(path: Path, identity: Identity, stored: Mapping[str, str], other_size: str = "") -> None:

@@ -18,6 +18,9 @@ configure its own duration. The other `timed` settings describe the environment.
 The canonical form is built explicitly, so that it does not depend on the protocol's classes or the Python version. If
 it has to change, increment `FORM` and keep the old identity among the spec's names. The hashes of spec texts, which
 served as identities before, are kept in the same way.
+
+A fix in the front end changes the identity of the specs that it affects, and needs no entry here. Handshakes, traces
+and state files also carry the hash of the text, which stays the same.
 """
 
 from __future__ import annotations

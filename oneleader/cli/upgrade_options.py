@@ -8,6 +8,7 @@ from click.exceptions import Exit
 
 from oneleader.cli.console import exit_on_error, fail, read
 from oneleader.cli.options.nodes import BundleOptions, GenerateOptions
+from oneleader.cli.preflight import print_warnings
 from oneleader.cli.resume import open_run
 from oneleader.cli.upgrade import exit_if_incompatible
 from oneleader.codegen.python.package import Follows
@@ -21,6 +22,11 @@ from oneleader.modelcheck.upgrades.mixed_cluster import World
 from oneleader.spec.immutable import immutable
 from oneleader.spec.protocol import Protocol
 from oneleader.spec.upgrade import IncompatibleSpecsError, is_founded_anew, parse_initializers
+
+SAME_TEXT = (
+    "--upgrades has no effect, because the old spec has the same text as the new one; if a node refuses the state file "
+    "of an earlier release, set `previous-spec` in its configuration"
+)
 
 
 @immutable
@@ -42,6 +48,9 @@ def verify_upgrade(request: GenerateOptions | BundleOptions, new: Protocol) -> V
                 fail(f"--{option} requires --upgrades OLD")
         return None
     old = read(request.upgrades)
+    if old.source.sha256 == new.source.sha256:
+        # This is also what a spec that was edited in place looks like, so it must not unlock any state file.
+        print_warnings([SAME_TEXT])
     command = "generate" if isinstance(request, GenerateOptions) else "bundle"
     with open_run(request, command, old.source.sha256, new.source.sha256) as context:
         return _require_safe_upgrade(request, old, new, context)

@@ -6,6 +6,7 @@ import contextlib
 import sqlite3
 import subprocess
 import sys
+import tomllib
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -15,6 +16,7 @@ import pytest
 
 from oneleader.generated.raft.node import PROCESS
 from oneleader.runtime import rollback_detection, state_file
+from oneleader.runtime.config import Config, ConfigError, settings_of
 from oneleader.runtime.main import main
 from oneleader.runtime.process import Name
 from oneleader.runtime.recovery_advice import advise_on_lost_state
@@ -170,3 +172,10 @@ def test_check_says_whether_the_configuration_is_valid(state: Path, capsys: pyte
     state.write_bytes(bytes(2048))
     assert main({"node": PROCESS}, CHECK) == 2
     assert "is valid" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("value", "is_valid"), [("18b896b2a10a", True), ("18b896", False), ("1:18b896b2a10a", False)])
+def test_previous_spec_must_be_a_text_hash(value: str, is_valid: bool) -> None:
+    document = {**tomllib.loads(CONFIG), "previous-spec": value}
+    with contextlib.nullcontext() if is_valid else pytest.raises(ConfigError, match=r"^previous-spec: "):
+        settings_of(msgspec.convert(document, Config), {"node": PROCESS})

@@ -22,6 +22,7 @@ import pytest
 
 from oneleader.runtime.process import Name
 from oneleader.runtime.storage import (
+    ALIASES,
     DurableStore,
     ForeignStateError,
     Identity,
@@ -29,6 +30,7 @@ from oneleader.runtime.storage import (
     Storage,
     StorageError,
     StorageInUseError,
+    identity_rows,
     row,
     verify_rows,
 )
@@ -42,6 +44,7 @@ Fields = dict[str, bytes]
 PROGRAM = """
 import os
 from oneleader.runtime.process import Name
+from oneleader.runtime.storage import ALIASES, identity_rows
 from oneleader.runtime.storage import ForeignStateError, Identity, Storage, StorageError, StorageInUseError
 path, identity = sys.argv[1], Identity("raft", ("ab" * 32,), "blue", {"node": 3}, Name("node", 0))
 def say(text):
@@ -622,3 +625,61 @@ except StorageError as error:
             assert fields_of(folder) == numbered(1)
     finally:
         shutil.rmtree(folder)
+
+
+TEXT = "7e" * 32
+BEFORE_FIX, AFTER_FIX = (replace(IDENTITY, spec=(name, TEXT)) for name in ("1:aa", "1:bb"))
+
+
+def write_as_before_0_4_0(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    rows = [entry for entry in identity_rows(BEFORE_FIX) if entry.name != ALIASES]
+    with monkeypatch.context() as patch:
+        patch.setattr("oneleader.runtime.storage.identity_rows", lambda _: list(rows))
+        Storage.open(path, BEFORE_FIX, new=numbered(2)).close()
+
+
+def test_state_opens_for_the_same_text_with_another_identity(tmp_path: Path) -> None:
+    Storage.open(tmp_path / STATE, BEFORE_FIX, new=numbered(2)).close()
+    with Storage.open(tmp_path / STATE, AFTER_FIX) as storage:
+        assert storage.load() == numbered(2)
+        storage.store(numbered(3))
+    # The first spec has an edited comment, and the second is from a release that compares only identities.
+    for spec in (("1:bb", "12" * 32), ("1:aa",)):
+        with Storage.open(tmp_path / STATE, replace(IDENTITY, spec=spec)) as storage:
+            assert storage.load() == numbered(3)
+
+
+def test_previous_spec_is_needed_only_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    write_as_before_0_4_0(tmp_path / STATE, monkeypatch)
+    with pytest.raises(ForeignStateError, match="previous-spec"):
+        Storage.open(tmp_path / STATE, AFTER_FIX)
+    for previous_spec in (TEXT[:12], None):
+        with Storage.open(tmp_path / STATE, AFTER_FIX, previous_spec=previous_spec) as storage:
+            assert storage.load() == numbered(2)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"spec": ("1:bb", "12" * 32)}, {"protocol": "ring"}, {"cluster": "green"}, {"process": Name("node", 1)}],
+    ids=["text", "protocol", "cluster", "process"],
+)
+def test_previous_spec_excuses_nothing_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, change: dict) -> None:
+    write_as_before_0_4_0(tmp_path / STATE, monkeypatch)
+    with pytest.raises(ForeignStateError):
+        Storage.open(tmp_path / STATE, replace(AFTER_FIX, **change), previous_spec=TEXT[:12])
+
+
+def test_previous_spec_cannot_overrule_a_recorded_text(tmp_path: Path) -> None:
+    Storage.open(tmp_path / STATE, replace(IDENTITY, spec=("1:aa", "12" * 32))).close()
+    with pytest.raises(ForeignStateError):
+        Storage.open(tmp_path / STATE, AFTER_FIX, previous_spec=TEXT[:12])
+
+
+def test_previous_spec_is_not_recorded_if_the_fields_do_not_fit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_as_before_0_4_0(tmp_path / STATE, monkeypatch)
+    before = contents(tmp_path)
+    with pytest.raises(KeyError):
+        Storage.open(tmp_path / STATE, AFTER_FIX, previous_spec=TEXT[:12], validate=lambda fields: fields["absent"])
+    assert contents(tmp_path) == before
