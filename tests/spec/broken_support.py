@@ -58,6 +58,9 @@ FIXES: dict[str, Fix] = {
     ),
     "redis_lock_renewed": (("timer shutdown: 9 s", "timer shutdown: 1 s"),),
     "ring_closes": (("    silent := silent + {other}", "    pass"),),
+    "sentinel_mixes_epochs": (
+        ("waiting and in_epoch == epoch:", "waiting and in_epoch == epoch and epoch == failover_epoch:"),
+    ),
     "stale_vote_counted": (("if role == candidate:", "if role == candidate and t == term:"),),
     "takeover": (("    voted_for := self\n    term := term + 1\n    lead()", "    stand()"),),
     "term_forgotten": (("    term: nat = 0", "    durable term: nat = 0"),),
