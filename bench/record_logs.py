@@ -1,4 +1,4 @@
-"""Record the ordinary logs of real etcd and Redis Sentinel clusters on loopback, under kills and pauses."""
+"""Record the ordinary logs of real etcd and Redis Sentinel clusters on loopback, under injected faults."""
 
 from __future__ import annotations
 
@@ -16,6 +16,9 @@ from pathlib import Path
 from tests.support.ports import free_ports
 
 RECORDING_TIMEOUT_SECONDS = 600.0
+LINE_TIMEOUT_SECONDS = 60.0
+SENTINELS = "abc"
+MASTER, REPLICA = 3, 4
 
 
 @dataclass
@@ -145,3 +148,97 @@ def record_sentinel(folder: Path, nodes: int, epochs: int, seed: int = 1) -> lis
             time.sleep(rng.uniform(0.3, 1.2))
             cluster.interrupt(killed, [server, *paused], rng.uniform(0.5, 2))
     return [cluster.get_log(index) for index in range(nodes)]
+
+
+@dataclass
+class SentinelCluster:
+    """The sentinels a, b and c, a master and a replica. Each sentinel starts a failover without asking the others."""
+
+    processes: Processes
+    ports: Sequence[int]
+
+    def send(self, index: int, *words: str) -> None:
+        command = ["redis-cli", "-h", "127.0.0.1", "-p", str(self.ports[index]), *words]
+        reply = subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
+        if reply != "OK":
+            raise RuntimeError(f"unexpected reply to {' '.join(words)}: {reply}")
+
+    def wait_for(self, index: int, text: str, count: int = 1) -> None:
+        deadline = time.monotonic() + LINE_TIMEOUT_SECONDS
+        log = self.processes.get_log(index)
+        while log.read_text(errors="replace").count(text) < count:
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"{log} does not show `{text}`")
+            time.sleep(0.02)
+
+    def set_links(self, *links: str, is_up: bool) -> None:
+        """Deliver or drop the vote requests on links such as "ab", from a to b. Hello messages always arrive."""
+        for sender, receiver in map(tuple, links):
+            self.send(SENTINELS.index(receiver), "acl", "setuser", sender, "+sentinel" if is_up else "-sentinel")
+
+    def fail_master(self, observers: str) -> None:
+        """Kill the master, and let only some sentinels notice, at about the same time."""
+        self.processes.kill(MASTER)
+        time.sleep(1.5)
+        for name in observers:
+            self.send(SENTINELS.index(name), "sentinel", "set", "main", "down-after-milliseconds", "1000")
+
+    def list_logs(self) -> list[Path]:
+        return [self.processes.get_log(index) for index in range(len(SENTINELS))]
+
+
+@contextlib.contextmanager
+def run_sentinels(folder: Path, server: str, failover_timeouts_ms: Sequence[int]) -> Iterator[SentinelCluster]:
+    ports = free_ports(len(SENTINELS) + 2)
+    users = "".join(f"user {name} on >password ~* &* +@all\n" for name in SENTINELS)
+    for name, port, timeout_ms in zip(SENTINELS, ports, failover_timeouts_ms, strict=False):
+        (folder / f"{name}.conf").write_text(
+            f"port {port}\nbind 127.0.0.1\n{users}sentinel myid {name * 40}\n"
+            f"sentinel sentinel-user {name}\nsentinel sentinel-pass password\n"
+            f"sentinel monitor main 127.0.0.1 {ports[MASTER]} 1\nsentinel down-after-milliseconds main 60000\n"
+            f"sentinel failover-timeout main {timeout_ms}\n"
+        )
+    common = [server, "--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-delay", "0"]
+    commands = [
+        *([server, f"{name}.conf", "--sentinel"] for name in SENTINELS),
+        [*common, "--port", str(ports[MASTER])],
+        [*common, "--port", str(ports[REPLICA]), "--replicaof", "127.0.0.1", str(ports[MASTER])],
+    ]
+    with run_processes(folder, commands) as processes:
+        cluster = SentinelCluster(processes, ports)
+        for index in range(len(SENTINELS)):
+            cluster.wait_for(index, "+sentinel sentinel", len(SENTINELS) - 1)
+            cluster.wait_for(index, "+slave slave")
+        yield cluster
+
+
+def record_split_vote(folder: Path, server: str = "redis-server") -> list[Path]:
+    """Let three sentinels vote for themselves in epoch 1, and a win a later epoch. Return their logs."""
+    links = ("ab", "ac", "ba", "bc", "ca", "cb")
+    with run_sentinels(folder, server, (2000, 3000, 3000)) as cluster:
+        cluster.set_links(*links, is_up=False)
+        cluster.fail_master(observers="abc")
+        for index in range(len(SENTINELS)):
+            cluster.wait_for(index, "+try-failover")
+        cluster.set_links(*links, is_up=True)
+        for index in range(len(SENTINELS)):
+            cluster.wait_for(index, "+switch-master")
+        return cluster.list_logs()
+
+
+def record_mixed_epochs(folder: Path, server: str = "redis-server") -> list[Path]:
+    """Let b win epoch 1, and then a win its own failover of epoch 1 with a vote from epoch 2. Return the logs."""
+    a, b, _ = range(len(SENTINELS))
+    with run_sentinels(folder, server, (180_000, 1000, 180_000)) as cluster:
+        # Without a replica to promote, b abandons its failover and starts epoch 2.
+        cluster.send(REPLICA, "config", "set", "replica-priority", "0")
+        cluster.set_links("ab", "ba", "ac", is_up=False)
+        cluster.fail_master(observers="ab")
+        cluster.wait_for(b, "+elected-leader")
+        cluster.set_links("bc", is_up=False)
+        cluster.wait_for(b, "-failover-abort")
+        cluster.send(REPLICA, "config", "set", "replica-priority", "100")
+        cluster.wait_for(a, "+new-epoch 2")
+        cluster.set_links("ac", is_up=True)
+        cluster.wait_for(a, "+elected-leader")
+        return cluster.list_logs()
