@@ -7,7 +7,7 @@ logged, or an event that only describes the current state. A delivery is added o
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import NamedTuple
@@ -79,11 +79,15 @@ class Window(NamedTuple):
 
 @dataclass
 class Cluster:
-    """A spec and the timelines of all nodes, with a cache of the moves that fit a shape and an event."""
+    """A spec and the timelines of all nodes, with a cache of the moves that fit a shape and an event.
+
+    `waived` has, for some nodes, the bits of the entries of `always_logged` that do not apply to them.
+    """
 
     table: MoveTable
     timelines: Sequence[Timeline]
     context: RunContext
+    waived: Mapping[int, int] = field(default_factory=dict)
     choices: dict[tuple[object, ...], tuple[list[Move], list[Move]]] = field(default_factory=dict)
 
     @cached_property
@@ -249,10 +253,11 @@ class Graph:
             *(value - counter for value in window.old_counters),
         }
         moves = [*table.list_local_moves(shape), *self._list_deliveries(shape, distances)]
+        required = ~self.cluster.waived.get(node, 0)
         hidden = [
             move
             for move in moves
-            if (in_gap or not move.must_log) and move.rise <= max_rise
+            if (in_gap or not move.must_log & required) and move.rise <= max_rise
             if move.target != shape or move.rise or move.sent
         ]
         if in_gap and window.max_rise is not None:
@@ -298,7 +303,7 @@ class Graph:
             return
         start = position
         gap = position if position in timeline.gaps else None
-        unreported = move.must_log
+        unreported = move.must_log & ~self.cluster.waived.get(node, 0)
         while True:
             claim = timeline.events[position].claim
             # An event that only describes the state needs no longer edge, because it can follow without a step.

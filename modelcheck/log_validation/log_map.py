@@ -74,17 +74,19 @@ class Rule(NamedTuple):
 class Obligation:
     """An entry of `always_logged`: a kind of step that cannot happen without a line.
 
-    `action` is `send`, `receive` or `change`. For a change, `value` may restrict the variable's new value.
+    `action` is `send`, `receive` or `change`. For a change, `value` may restrict the variable's new value, and
+    `condition` may give the value that another variable has after the step. The line must then describe that variable.
     """
 
     text: str
     action: str
     name: str
     value: Term | None = None
+    condition: tuple[str, Term] | None = None
 
     def is_met_by(self, rule: Rule) -> bool:
         if self.action == "change":
-            return self.name in rule.state
+            return (self.name if self.condition is None else self.condition[0]) in rule.state
         message = rule.sends if self.action == "send" else rule.receives
         return message is not None and message.name == self.name
 
@@ -305,17 +307,29 @@ class _Table:
             self.fail("restart", "a restart cannot have `sends`, `receives` or `before_sync`; remove them")
         return rule
 
+    def parse_assignment(self, key: str, text: str) -> tuple[str, Term | None]:
+        """Parse `VARIABLE` or `VARIABLE=VALUE`."""
+        variable, _, value = (part.strip() for part in text.partition("="))
+        variables = self.list_variables()
+        self.require_known(key, "variable", variable, variables)
+        return variable, self.parse_term(key, value, variables[variable], ()) if value else None
+
     def parse_obligation(self, text: str, rules: tuple[Rule, ...]) -> Obligation:
         key = "always_logged"
         if match := re.fullmatch(r"(send|receive) +(\w+)", text):
             self.require_known(key, "message", match[2], [message.name for message in self.protocol.messages])
             obligation = Obligation(text, match[1], match[2])
         else:
-            variable, _, value = (part.strip() for part in text.partition("="))
-            variables = self.list_variables()
-            self.require_known(key, "variable", variable, variables)
-            term = self.parse_term(key, value, variables[variable], ()) if value else None
-            obligation = Obligation(text, "change", variable, term)
+            change, has_condition, rest = text.partition(" with ")
+            condition = None
+            if has_condition:
+                variable, value = self.parse_assignment(key, rest)
+                if value is None:
+                    self.fail(key, f'`with {variable}` needs a value, as in "term with voted_for=self"')
+                if isinstance(value.type, types.NatType):
+                    self.fail(key, f"`with` cannot test the counter `{variable}`; name another variable")
+                condition = variable, value
+            obligation = Obligation(text, "change", *self.parse_assignment(key, change), condition)
         if not any(obligation.is_met_by(rule) for rule in rules):
             self.fail(key, f"no rule describes `{text}`; add one, or remove the entry")
         return obligation

@@ -15,7 +15,15 @@ from typing import NamedTuple
 from oneleader.modelcheck.analysis.shiftable_numbers import find_epochs, sum_offsets
 from oneleader.modelcheck.base.run import RunContext
 from oneleader.modelcheck.log_validation.errors import LogInputError
-from oneleader.modelcheck.log_validation.log_map import LEADS, SELF, LogMap, Obligation, allows_restarts, parse_literal
+from oneleader.modelcheck.log_validation.log_map import (
+    LEADS,
+    SELF,
+    LogMap,
+    Obligation,
+    Term,
+    allows_restarts,
+    parse_literal,
+)
 from oneleader.modelcheck.semantics.handlers import on_packet, on_start
 from oneleader.modelcheck.semantics.model import Model, Packet, ProcessState, Step, StepKind
 from oneleader.modelcheck.semantics.reference import crash_process, enumerate_values, process_at_first
@@ -268,11 +276,15 @@ class MoveTable:
             messages = move.sent if obligation.action == "send" else received
             forms = (self.forms[message % self.form_count] for message in messages)
             return any(form.message == obligation.name and form.sender != form.receiver for form in forms)
+        if obligation.condition is not None and not self._has_value(move.target, *obligation.condition):
+            return False
         slot = self.slots[obligation.name]
         if slot == self.counter_slot:
             return move.rise > 0
-        value = self.views[move.target][slot]
-        if value == self.views[shape][slot] or obligation.value is None:
-            return bool(value != self.views[shape][slot])
-        text, of = obligation.value
-        return bool(value == (self.shapes[shape][0] if text == SELF else parse_literal(text, of)))
+        if self.views[move.target][slot] == self.views[shape][slot]:
+            return False
+        return obligation.value is None or self._has_value(move.target, obligation.name, obligation.value)
+
+    def _has_value(self, shape: int, variable: str, term: Term) -> bool:
+        expected = self.shapes[shape][0] if term.text == SELF else parse_literal(term.text, term.type)
+        return bool(self.views[shape][self.slots[variable]] == expected)

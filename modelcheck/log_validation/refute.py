@@ -11,6 +11,7 @@ from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 
 from oneleader.modelcheck.log_validation.graph import Cluster, Graph, Vertex, Window
+from oneleader.modelcheck.log_validation.log_map import Obligation
 from oneleader.modelcheck.log_validation.paths import MERGE_CYCLES, PathSolver
 from oneleader.modelcheck.log_validation.timeline import Event
 from oneleader.spec.immutable import immutable
@@ -25,6 +26,7 @@ class Refutation:
         explained: For each node, the number of events that come before it in that order.
         contradicted: The events of other nodes that rule it out.
         also_unexplained: For other nodes, their first unexplained event at the same counter value.
+        window: The window in which the event cannot be explained.
     """
 
     node: int
@@ -32,6 +34,7 @@ class Refutation:
     explained: tuple[int, ...]
     contradicted: tuple[Event, ...]
     also_unexplained: tuple[Event, ...]
+    window: Window
 
 
 def refute(cluster: Cluster, floor: int, top: int) -> Refutation | None:
@@ -40,6 +43,23 @@ def refute(cluster: Cluster, floor: int, top: int) -> Refutation | None:
     graph = Graph(cluster, window)
     with PathSolver(graph, MERGE_CYCLES) as solver:
         return None if solver.solve(graph.ends) is not None else _blame(cluster, solver)
+
+
+def find_missing_step(cluster: Cluster, refutation: Refutation) -> Obligation | None:
+    """Return the kind of step that an unexplained leader would have to take without its line, if there is one."""
+    node, position = refutation.node, refutation.position
+    if not _shows_leader(cluster, node, cluster.timelines[node].events[position]):
+        return None
+    goal = [*refutation.explained[:node], position + 1, *refutation.explained[node + 1 :]]
+    log_map = cluster.table.log_map
+    for bit, entry in enumerate(log_map.always_logged):
+        if entry.name == log_map.counter and entry.condition is None:
+            continue  # The window covers only the counter values that a node can have if it logs each change.
+        relaxed = Cluster(cluster.table, cluster.timelines, cluster.context, waived={node: 1 << bit})
+        with PathSolver(Graph(relaxed, refutation.window), MERGE_CYCLES) as solver:
+            if solver.solve(goal) is not None:
+                return entry
+    return None
 
 
 def _open_window(cluster: Cluster, floor: int, top: int) -> Window:
@@ -66,7 +86,9 @@ def _open_window(cluster: Cluster, floor: int, top: int) -> Window:
         )
 
     # A hidden counter can take any value between two events. A logged one only takes the values in the window.
-    is_counter_logged = any(entry.name == table.log_map.counter for entry in table.log_map.always_logged)
+    is_counter_logged = any(
+        entry.name == table.log_map.counter and entry.condition is None for entry in table.log_map.always_logged
+    )
     lowest = floor - table.reach - 1 if is_counter_logged else min(root.counter for root in roots)
     return Window(
         roots=roots,
@@ -156,6 +178,7 @@ def _blame(cluster: Cluster, solver: PathSolver) -> Refutation:
         explained=(*explained[:node], position, *explained[node + 1 :]),
         contradicted=tuple(contradicted or _list_witnesses(cluster, node, event, level)),
         also_unexplained=tuple(timelines[other].events[failure] for other, failure in failures.items()),
+        window=solver.graph.window,
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -14,7 +14,7 @@ from oneleader.modelcheck.log_validation.graph import Cluster
 from oneleader.modelcheck.log_validation.log_files import LogSet, iter_assignments, list_sizes, read_logs
 from oneleader.modelcheck.log_validation.log_map import LogMap
 from oneleader.modelcheck.log_validation.moves import MoveTable
-from oneleader.modelcheck.log_validation.refute import Refutation
+from oneleader.modelcheck.log_validation.refute import Refutation, find_missing_step
 from oneleader.modelcheck.log_validation.replay import replay
 from oneleader.modelcheck.log_validation.search import WINDOW_SPAN, RunStep, Search, Undecided
 from oneleader.modelcheck.log_validation.timeline import Event, build_timeline
@@ -157,7 +157,8 @@ def _check_assignment(
         reason = f"no run was found for {verdict.counter} {failure.floor} to {failure.top}, but one may exist"
         return _doubt(Outcome(verdict), reason, _advise(cluster, failure.floor, failure.top))
     rejection, trace = _reject(search, failure)
-    verdict = replace(verdict, explained_events=sum(failure.explained), rejection=rejection)
+    notes = [*_describe_causes(cluster, failure), *notes]
+    verdict = replace(verdict, explained_events=sum(failure.explained), rejection=rejection, notes=notes)
     outcome = Outcome(_conclude(verdict, "not explained"), trace)
     doubts = [*logs.doubts, *(doubt for timeline in timelines for doubt in timeline.doubts)]
     advice = ["check the lines before and after that point separately"]
@@ -229,6 +230,19 @@ def _reject(search: Search, refutation: Refutation) -> tuple[Rejection, Trace | 
         run=[] if trace is None else [scene.title for scene in describe_trace(trace).scenes],
     )
     return rejection, trace
+
+
+def _describe_causes(cluster: Cluster, refutation: Refutation) -> Iterator[str]:
+    """Name the step that the log lacks, and quote the spec's description, which may say how real systems differ."""
+    try:
+        missing = find_missing_step(cluster, refutation)
+    except LIMIT_ERRORS:
+        missing = None  # The refutation stands without its cause.
+    if missing is not None:
+        name = cluster.table.names[refutation.node]
+        yield f"{name} cannot lead here without a step of the kind `{missing.text}`, and its log lacks that line"
+    if description := cluster.table.model.protocol.description:
+        yield f'the spec is described as "{description}"'
 
 
 def _advise(cluster: Cluster, floor: int, top: int) -> list[str]:

@@ -89,7 +89,7 @@ class LogVerdict(Part, kw_only=True):
     rules: list[RuleMatches]
     events: Annotated[Count, with_description("The number of lines that describe a step or a state of their node.")]
     explained_events: Count
-    notes: Annotated[list[str], with_description("What was skipped or guessed.")]
+    notes: Annotated[list[str], with_description("What was skipped or guessed, and hints about a rejection.")]
     explanation: Explanation | None = None
     rejection: Annotated[
         Rejection | None,

@@ -65,6 +65,8 @@ OBLIGATIONS = (
     ["role=leader"],
     ["term"],
     ["term", "send vote"],
+    ["term with role=candidate"],
+    ["term", "send vote", "term with role=candidate"],
     ["term", "send vote", "receive vote", "role=leader"],
 )
 
@@ -90,6 +92,7 @@ def explore():
             is_elected = role == "leader" != old_role
             conditions = {
                 "term": term > old_term,
+                "term with role=candidate": term > old_term and role == "candidate",
                 "send vote": votes,
                 "role=leader": is_elected,
                 "receive vote": is_elected,
@@ -105,8 +108,8 @@ def is_explained(logs, always_logged):
     """Any step may be hidden before the first line of a log, after its last line, or if it need not be logged."""
     states, steps = explore()
     covers = {
-        "candidate": {"term", "role=leader"},
-        "leader": {"term", "role=leader"},
+        "candidate": {"term", "role=leader", "term with role=candidate"},
+        "leader": {"term", "role=leader", "term with role=candidate"},
         "voted": {"term", "send vote"},
         "got": {"receive vote"},
         "restart": set(),
