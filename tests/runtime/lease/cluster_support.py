@@ -2,13 +2,33 @@
 
 import asyncio
 import contextlib
+import time
 from collections import defaultdict
+from functools import partial
 
 from oneleader import AsyncElection
 from tests.support.ports import free_ports
 from tests.support.waiting import eventually_async
 
 TIMERS = {"election": "400 ms .. 600 ms", "heartbeat": "30 ms"}
+CONFIRMATION_ROUNDS = 3
+"""A grant may follow its acknowledgement by a round trip, if the grantor first asks the old leader for a release."""
+CONFIRMATION_INTERVAL_SECONDS = 0.1
+
+
+async def wait_until_confirmed(nodes, above):
+    """Wait until a quorum has repeatedly acknowledged a winner whose token is greater than `above`.
+
+    From then on, only the lease layer can keep the winner from acting.
+    """
+
+    def is_confirmed(since):
+        return any((node.replica.token or 0) > above and node.replica.heard_since(since) for node in nodes)
+
+    await eventually_async(lambda: any((node.replica.token or 0) > above for node in nodes), "a winner")
+    for _ in range(CONFIRMATION_ROUNDS):
+        since = time.monotonic() + CONFIRMATION_INTERVAL_SECONDS
+        await eventually_async(partial(is_confirmed, since), "a quorum's acknowledgements")
 
 
 class Cluster:

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import logging
 import threading
-import time
 
 import pytest
 
@@ -12,7 +11,7 @@ from oneleader import Election, Node
 from oneleader.runtime.command import Command, allow_for_grace, run_while_leading
 from oneleader.runtime.lease import layer
 from oneleader.runtime.metrics import metrics_of
-from tests.runtime.lease.cluster_support import Cluster, open_cluster
+from tests.runtime.lease.cluster_support import Cluster, open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually, eventually_async
 
 LONG_CLEANUP = "60 s"
@@ -36,8 +35,7 @@ def test_successor_acts_as_soon_as_the_old_block_has_ended(way, tmp_path):
                 await cluster.nodes[name].transfer()
             elif way == "resign":
                 cluster.nodes[name].resign()
-            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
-            await asyncio.sleep(0.2)
+            await wait_until_confirmed(cluster.nodes.values(), token)
             assert [node.token() for node in cluster.nodes.values() if node.token()] == []
             cluster.may_end[name] = True
             await stopping
@@ -127,8 +125,7 @@ def test_restarted_leader_releases_its_earlier_grants(tmp_path):
             await eventually_async(lambda: all(node.replica.counts.steps["receive"] for node in cluster.nodes.values()))
             crash(cluster.nodes[name])
             await cluster.stop(name)
-            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
-            await asyncio.sleep(0.2)
+            await wait_until_confirmed(cluster.nodes.values(), token)
             assert [node.token() for node in cluster.nodes.values()] == [None, None]
             await cluster.start(name)
             async with asyncio.timeout(30):
@@ -147,8 +144,7 @@ def test_node_waits_for_a_whole_promise_only_after_a_crash(has_crashed, tmp_path
                 crash(cluster.nodes["node1"])
             await cluster.stop("node1")
             await cluster.start("node1", cleanup="0 ms")
-            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
-            await asyncio.sleep(0.1)
+            await wait_until_confirmed(cluster.nodes.values(), token)
             if has_crashed:
                 assert cluster.nodes["node1"].token() is None
             else:
@@ -182,8 +178,8 @@ def test_successor_waits_for_a_thread_to_leave_its_block(way, tmp_path):
         with leader.leadership() as leading:
             stop.start()
             assert not leading.wait(60)
-            eventually(lambda: has_won([other.call(lambda node: node) for other in others], leading.token))
-            time.sleep(0.2)
+            nodes = [election.call(lambda node: node) for election in (elections if way == "resign" else others)]
+            asyncio.run(wait_until_confirmed(nodes, leading.token))
             assert [other.token() for other in others] == [None, None]
         stop.join()
         assert eventually(lambda: max(election.token() or 0 for election in elections) or None) > leading.token
@@ -204,8 +200,7 @@ def test_successor_waits_for_the_command_of_run(tmp_path):
             running = asyncio.create_task(run_while_leading(node, command, lambda: None))
             await eventually_async((tmp_path / "runs").exists)
             node.resign()
-            await eventually_async(lambda: has_won(cluster.nodes.values(), token))
-            await asyncio.sleep(0.2)
+            await wait_until_confirmed(cluster.nodes.values(), token)
             assert [other.token() for other in cluster.nodes.values() if other.token()] == []
             (tmp_path / "may-end").touch()
             await asyncio.wait_for(cluster.wait_for_leader(above=token), 30)
@@ -220,8 +215,7 @@ def test_standby_worker_does_not_act_while_the_block_that_closed_the_election_cl
     with election, standby, election.leadership() as leading:
         election.close()
         assert not leading.leads()
-        eventually(lambda: (node := standby._runner.node) and has_won([node], leading.token))
-        time.sleep(0.1)
+        asyncio.run(wait_until_confirmed([eventually(lambda: standby._runner.node)], leading.token))
         assert standby.token() is None
 
 

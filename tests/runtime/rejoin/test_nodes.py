@@ -11,7 +11,7 @@ from oneleader.runtime.config import ConfigError, load_settings
 from oneleader.runtime.metrics import metrics_of
 from oneleader.runtime.rejoin import rejoiner
 from oneleader.runtime.storage import ForeignStateError
-from tests.runtime.lease.cluster_support import open_cluster
+from tests.runtime.lease.cluster_support import open_cluster, wait_until_confirmed
 from tests.support.waiting import eventually_async
 
 PATIENT = {"election": "2 s .. 2.5 s", "heartbeat": "30 ms"}
@@ -45,6 +45,24 @@ async def restart_with(cluster, directory, files_by_name):
 
 async def wait_until_rejoined(cluster, *names):
     await eventually_async(lambda: all(cluster.nodes[name].rejoiner.completed for name in names))
+
+
+async def wait_for_delivery(sender, receiver):
+    """Wait until `receiver` has handled all that `sender` has sent to it so far. A connection preserves the order."""
+    marker, arrived = b"marker", asyncio.Event()
+    deliver = receiver.transport._noted
+    receiver.transport._noted = lambda peer, note: arrived.set() if note == marker else deliver(peer, note)
+    await eventually_async(lambda: sender.transport.connected(receiver.settings.me))
+    sender.transport.send_note(receiver.settings.me, marker)
+    await arrived.wait()
+    receiver.transport._noted = deliver
+
+
+async def wait_for_replies(node, peers):
+    """Wait until `node` has handled any replies of `peers` to what it has sent so far."""
+    for peer in peers:
+        await wait_for_delivery(node, peer)
+        await wait_for_delivery(peer, node)
 
 
 async def change_leader(cluster):
@@ -135,12 +153,27 @@ def test_cluster_stops_after_too_many_losses_and_starts_over_with_higher_tokens(
     async def main():
         async with open_cluster(tmp_path) as cluster:
             await cluster.start_all()
-            _, token, lost = await settle(cluster)
-            await restart_with(cluster, tmp_path, {name: {} for name in lost})
+            leader, _, lost = await settle(cluster)
+            for name in lost:
+                await cluster.stop(name)
+                replace_files(tmp_path, name, {})
+            survivor = cluster.nodes[leader]
+            # On a busy machine, another election can take place before both nodes have stopped.
+            last_term = max([survivor.replica.state.term, *(token for _, token in cluster.events)])
+            await asyncio.gather(*map(cluster.start, lost))
             await eventually_async(lambda: all(cluster.nodes[name].status().rejoining.round == 2 for name in lost))
             await eventually_async(lambda: not any(node.token() for node in cluster.nodes.values()))
-            await asyncio.sleep(1.0)
-            assert max(token for _, token in cluster.events) == token
+            first, second = (cluster.nodes[name] for name in lost)
+            timeouts = survivor.replica.counts.timeouts
+            for _ in range(3):
+                before = timeouts["election"]
+                await eventually_async(lambda before=before: timeouts["election"] > before)
+                await wait_for_replies(first, (second, survivor))
+                await wait_for_replies(second, (first, survivor))
+                await wait_for_replies(survivor, (first, second))
+                assert (first.rejoiner.completed, second.rejoiner.completed) == (0, 0)
+            assert max(node.replica.state.term for node in cluster.nodes.values()) <= last_term
+            assert all(token <= last_term for _, token in cluster.events)
             for name in cluster.names:
                 await cluster.stop(name)
                 replace_files(tmp_path, name, {})
@@ -192,7 +225,7 @@ def test_backup_that_is_about_to_be_recognized_does_not_help_a_peer_to_rejoin(tm
             monkeypatch.setattr(rejoiner, "PEER_WAIT_SECONDS", 120.0)
             second = (await cluster.start("node2")).node
             await eventually_async(lambda: first.rejoiner.completed or first.status().rejoining.round == 2)
-            await asyncio.sleep(0.2)
+            await wait_for_replies(first, (second, cluster.nodes["node3"]))
             transport._noted = deliver
             for peer, note in delayed:
                 deliver(peer, note)
@@ -230,8 +263,7 @@ def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
             await wait_until_rejoined(cluster, lost)
             await settle(cluster)
             await cluster.stop(leader)
-            await eventually_async(lambda: any((node.replica.token or 0) > token for node in cluster.nodes.values()))
-            await asyncio.sleep(0.3)
+            await wait_until_confirmed(cluster.nodes.values(), token)
             assert [node.token() for node in cluster.nodes.values()] == [None, None]
 
     asyncio.run(main())
