@@ -65,7 +65,11 @@ verify: $(RUNTIME) ## check the default election on 3, 4 and 5 nodes, then prove
 
 # Many tests wait for processes and timers, so there are more workers than the two cores that the time budgets assume.
 JOBS   ?= 3
-PYTEST  = $(BIN)/python -m pytest -n $(JOBS) --dist worksteal $(ARGS)
+# A number below 2^32 that selects other examples for the property tests. It also fixes the order of sets, on which
+# an example can depend.
+SEED    =
+PYTEST  = $(if $(SEED),PYTHONHASHSEED=$(SEED) )$(BIN)/python -m pytest -n $(JOBS) --dist worksteal \
+    $(if $(SEED),--hypothesis-seed $(SEED) )$(ARGS)
 
 test: $(DEV) | $(LINKS) ## run the fast tests; ARGS='...' passes options to pytest
 	$(PYTEST) -m "not slow and not external"

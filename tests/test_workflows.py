@@ -1,5 +1,6 @@
 """The GitHub workflows."""
 
+import os
 import subprocess
 import tomllib
 
@@ -11,11 +12,33 @@ from tests.paths import ROOT
 WORKFLOWS = ROOT / ".github" / "workflows"
 
 
+def read_job(name):
+    return yaml.safe_load((WORKFLOWS / "tests.yml").read_text(encoding="utf-8"))["jobs"][name]
+
+
 def test_every_supported_python_is_tested():
     classifiers = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["classifiers"]
     supported = [line.split()[-1] for line in classifiers if line.startswith("Programming Language :: Python :: 3.")]
-    workflow = yaml.safe_load((WORKFLOWS / "tests.yml").read_text(encoding="utf-8"))
-    assert workflow["jobs"]["test"]["strategy"]["matrix"]["python"] == supported
+    assert read_job("test")["strategy"]["matrix"]["python"] == supported
+
+
+@pytest.mark.parametrize("name", ["slow", "external"])
+def test_nightly_job_runs_every_shard_with_the_drawn_seed(name):
+    job = read_job(name)
+    shards = job["strategy"]["matrix"]["shard"]
+    assert job["strategy"] == {"fail-fast": False, "matrix": {"shard": list(range(1, len(shards) + 1))}}
+    command = job["steps"][-1]["run"].replace("make", "make --dry-run", 1)
+    environment = {"PATH": os.environ["PATH"], "SEED": "42", "SHARD": "2/3"}
+    run = subprocess.run(command, shell=True, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
+    for option in ("PYTHONHASHSEED=42 ", "--hypothesis-seed 42 ", "--shard 2/3 "):
+        assert option in run.stdout
+
+
+def test_make_ignores_a_seed_in_the_environment():
+    environment = {"PATH": os.environ["PATH"], "SEED": "42"}
+    command = ["make", "--dry-run", "test", "slow", "external"]
+    run = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
+    assert "--hypothesis-seed" not in run.stdout
 
 
 @pytest.mark.external("actionlint")

@@ -7,6 +7,9 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of an earlier run to repeat. By default, a new one is drawn.
 
 permissions:
   contents: read
@@ -32,21 +35,55 @@ jobs:
           cache-dependency-path: constraints.txt
       - run: .ci/run
 
-  slow:
+  # A separate job draws the seed, so that all shards share it, and "Re-run failed jobs" keeps it.
+  seed:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      seed: ${{ steps.draw.outputs.seed }}
+    steps:
+      - id: draw
+        env:
+          SEED: ${{ inputs.seed }}
+        run: |
+          seed=${SEED:-$SRANDOM}
+          if ! [[ $seed =~ ^(0|[1-9][0-9]{0,9})$ ]] || ((seed >= 2 ** 32)); then
+            echo "::error::invalid seed (expected a number below 2^32)"
+            exit 1
+          fi
+          echo "seed=$seed" >> "$GITHUB_OUTPUT"
+          echo "::notice title=Seed $seed::To repeat a failure: make slow SEED=$seed ARGS='--exhaustive TEST_ID'"
+
+  slow:
+    needs: seed
+    runs-on: ubuntu-latest
     timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
+    env:
+      SEED: ${{ needs.seed.outputs.seed }}
+      SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: make slow ARGS='--exhaustive --timeout 3600'
+      - run: make slow SEED="$SEED" ARGS="--exhaustive --timeout 3600 --shard $SHARD"
 
   external:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    needs: seed
     runs-on: ubuntu-latest
     timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    env:
+      SEED: ${{ needs.seed.outputs.seed }}
+      SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
     container:
       image: python:3.11-bookworm # the package names in .ci/install-tools are Debian 12's
       options: --init --privileged --shm-size 2g # for network namespaces, disk images and Ray
@@ -54,4 +91,4 @@ jobs:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory '*'
-      - run: make external
+      - run: make external SEED="$SEED" ARGS="--shard $SHARD"

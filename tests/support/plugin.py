@@ -2,17 +2,52 @@
 
 from __future__ import annotations
 
+import argparse
 import hashlib
+import re
 from collections import defaultdict
 
 import pytest
 
 from tests.support import tools
+from tests.support.profiles import follow_seed
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--exhaustive", action="store_true", help="also run the longest tests, and all sampled cases")
     parser.addoption("--require-tools", action="store_true", help="fail a test whose external tool is missing")
+    parser.addoption("--shard", type=_parse_shard, metavar="K/N", help="run only the K-th of N parts of the tests")
+
+
+def _parse_shard(text: str) -> tuple[int, int]:
+    match = re.fullmatch(r"([0-9]+)/([0-9]+)", text)
+    if match is None or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"invalid shard {text!r} (examples: '1/4', '4/4')")
+    return int(match[1]), int(match[2])
+
+
+@pytest.hookimpl(trylast=True)  # Hypothesis's own plugin loads the profile first.
+def pytest_configure(config: pytest.Config) -> None:
+    if config.getoption("hypothesis_seed", None) is not None:
+        follow_seed()
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    if (seed := config.getoption("hypothesis_seed", None)) is not None:
+        terminalreporter.write_line(f"To repeat this run's examples, pass SEED={seed} to the same make target.")
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Apply `--shard`. A test's shard depends only on its ID, so machines agree even if they collect other tests."""
+    if (shard := config.getoption("shard")) is None:
+        return
+    number, count = shard
+    kept, dropped = [], []
+    for item in items:
+        digest = int.from_bytes(hashlib.sha256(item.nodeid.encode()).digest())
+        (kept if digest % count == number - 1 else dropped).append(item)
+    config.hook.pytest_deselected(items=dropped)
+    items[:] = kept
 
 
 @pytest.hookimpl(wrapper=True)

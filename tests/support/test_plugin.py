@@ -1,4 +1,4 @@
-"""The markers and the timeout, tested on small test files in a separate pytest process."""
+"""The markers, the options and the timeout, tested on small test files in a separate pytest process."""
 
 import re
 import subprocess
@@ -8,6 +8,7 @@ import pytest
 
 from tests.paths import ROOT
 from tests.support.commands import cli_environment
+from tests.support.profiles import THOROUGH_EXAMPLES
 
 CASES = """
 @pytest.mark.sampled(2)
@@ -49,16 +50,29 @@ def test_cannot_be_interrupted():
 
 def test_still_runs(): pass
 """
+PROPERTY = """
+from hypothesis import given, settings, strategies
+
+def test_import():
+    import constants
+
+@given(strategies.lists(strategies.integers(), min_size=5))
+def test_property(numbers):
+    print("example", settings().max_examples, numbers)
+"""
 
 
 @pytest.fixture
 def run_pytest(tmp_path):
-    def run(source, *options):
+    def run(source, *options, hypothesis=False):
         (tmp_path / "test_it.py").write_text(f"import pytest\n{source}", encoding="utf-8")
-        configuration = "-c", ROOT / "pyproject.toml", "--rootdir", tmp_path, "-p", "no:hypothesispytest"
+        configuration = "-c", ROOT / "pyproject.toml", "--rootdir", tmp_path
+        if not hypothesis:
+            configuration += "-p", "no:hypothesispytest"
         command = [sys.executable, "-m", "pytest", "-q", "-rA", *configuration, *options, "test_it.py"]
         environment = cli_environment(PATH=str(tmp_path), MYPYVY="")
-        return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True).stdout
+        result = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True)
+        return result.stdout + result.stderr
 
     return run
 
@@ -104,3 +118,37 @@ def test_timeout_fails_one_test_and_the_run_continues(run_pytest):
 def test_slow_beyond_cases_are_deselected_and_run_with_exhaustive(run_pytest):
     assert "2 passed, 2 deselected" in run_pytest(MORE_CASES, "-m", "not slow")
     assert "5 passed" in run_pytest(MORE_CASES, "--exhaustive")
+
+
+@pytest.mark.slow
+def test_shards_partition_the_tests(run_pytest):
+    shards = [passed(run_pytest(CASES, "--exhaustive", "--shard", f"{number}/3")) for number in (1, 2, 3)]
+    assert all(shards)
+    assert sorted(name for shard in shards for name in shard) == sorted(passed(run_pytest(CASES, "--exhaustive")))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shard", ["0/3", "4/3", "3"])
+def test_invalid_shard_is_an_error(shard, run_pytest):
+    assert f"invalid shard '{shard}'" in run_pytest(CASES, "--shard", shard)
+
+
+@pytest.mark.slow
+def test_seed_determines_the_examples_whichever_tests_ran_before(run_pytest, tmp_path):
+    (tmp_path / "conftest.py").write_text(
+        "import sys\nfrom tests.support.profiles import register_profiles\n"
+        f"sys.path.append({str(tmp_path)!r})\nregister_profiles()\n"
+    )
+    (tmp_path / "constants.py").write_text(f"NUMBERS = {tuple(range(7000, 7100))}\n")
+
+    def draw_examples(seed, *options):
+        options = "--hypothesis-profile", "thorough", "--hypothesis-seed", seed, *options
+        output = run_pytest(PROPERTY, *options, hypothesis=True)
+        assert f"SEED={seed} " in output
+        assert "failed" not in output
+        return re.findall(rf"^example {THOROUGH_EXAMPLES} (.*)", output, re.MULTILINE)
+
+    examples = draw_examples("1")
+    assert len(examples) == THOROUGH_EXAMPLES
+    assert draw_examples("1", "-k", "test_property") == examples
+    assert draw_examples("2") != examples
