@@ -262,6 +262,8 @@ def test_rejoined_node_keeps_the_promises_that_it_has_forgotten(tmp_path):
             await cluster.start(lost, cleanup="0 ms")
             await wait_until_rejoined(cluster, lost)
             await settle(cluster)
+            # The node's own, shorter promise has to pass, or it would hide the loss of the leader's longer one.
+            await asyncio.sleep(cluster.nodes[lost].settings.lease_terms.promise)
             await cluster.stop(leader)
             await wait_until_confirmed(cluster.nodes.values(), token)
             assert [node.token() for node in cluster.nodes.values()] == [None, None]
