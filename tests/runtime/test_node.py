@@ -20,6 +20,7 @@ from oneleader.runtime.storage import StorageError, StorageInUseError
 from oneleader.runtime.term import Term
 from oneleader.runtime.transport.tcp import TcpTransport
 from tests.runtime.node_support import LONG, SHORT, cluster_of_three, settings
+from tests.support.idle_clock import run_on_idle_clock
 
 IGNORE_IMMEDIATE_RETURN = pytest.mark.filterwarnings("ignore:the leadership block returned immediately")
 
@@ -53,7 +54,7 @@ def test_leader_shutdown_triggers_fast_failover(tmp_path: Path, ports: list[int]
             assert token > first.state.term
             assert cluster.nodes[number].replica.counts.shortened_timers == 1
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_leadership_block_is_cancelled_on_loss_and_can_run_again(tmp_path: Path, ports: list[int]) -> None:
@@ -375,12 +376,12 @@ def test_connection_reset_to_live_leader_triggers_no_election(tmp_path: Path, po
                 for node in cluster.nodes.values():
                     assert isinstance(node.transport, TcpTransport)
                     for connection in tuple(node.transport._open):
-                        connection.abort()
+                        connection._abort()  # After `abort`, a node would not report the connection as broken.
                 await asyncio.sleep(0.2)
             assert sum(node.replica.counts.shortened_timers for node in cluster.nodes.values()) == 0
             assert cluster.nodes[number].replica.token == token
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_open_node_logs_configuration_warnings(tmp_path, ports, caplog):

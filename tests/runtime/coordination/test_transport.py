@@ -30,6 +30,7 @@ from tests.runtime.coordination.transport_support import (
     leading,
     settings,
 )
+from tests.support.idle_clock import run_on_idle_clock
 
 
 def test_second_client_takes_over_when_holder_stops(tmp_path: Path) -> None:
@@ -50,7 +51,7 @@ def test_second_client_takes_over_when_holder_stops(tmp_path: Path) -> None:
             await leading(second)
             assert second.token() == lock.token
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_leadership_ends_at_deadline_without_running_a_step(tmp_path: Path) -> None:
@@ -85,7 +86,7 @@ def test_lease_deadline_counts_from_request_time(tmp_path: Path) -> None:
                 await leading(node)
                 assert node.replica.leads_until() - time.monotonic() <= 0.25 - 0.15
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_late_grant_is_renewed_before_application_is_notified(tmp_path: Path) -> None:
@@ -107,7 +108,7 @@ def test_late_grant_is_renewed_before_application_is_notified(tmp_path: Path) ->
                 assert node.token() == 1
                 assert node.replica.leads_until() > asked[0] + 0.25
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_resign_releases_lock_to_another_client(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -121,7 +122,7 @@ def test_resign_releases_lock_to_another_client(tmp_path: Path, monkeypatch: pyt
             assert holder.token() is None
             assert await leading(first, second) is not holder
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_partitioned_client_steps_down_before_lease_expires(tmp_path: Path) -> None:
@@ -137,7 +138,7 @@ def test_partitioned_client_steps_down_before_lease_expires(tmp_path: Path) -> N
             lock.reachable = True
             await leading(node)
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_grant_shorter_than_requested_is_released(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -148,7 +149,7 @@ def test_grant_shorter_than_requested_is_released(tmp_path: Path, caplog: pytest
                 await asyncio.sleep(0.005)
                 assert node.token() is None
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
     assert "granted a lease of 0.3 s instead of 0.4 s, so the grant is not used" in caplog.text
 
 
@@ -172,7 +173,7 @@ def test_shortened_renewal_is_released_only_after_stepping_down(tmp_path: Path) 
                     await asyncio.sleep(0.002)
                 assert held[0] is None
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_repeated_acquire_does_not_release_held_grant() -> None:
@@ -248,7 +249,7 @@ def test_client_retries_after_unexpected_errors(
             async with open_node(settings(tmp_path, 1), PROCESS, service=Wrong(lock)) as node:
                 await leading(node)
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
     said = "the granted fencing token 9223372036854775808 is out of range" if wrong is None else str(wrong)
     cause = said if wrong is None else f"{type(wrong).__name__}: {said}"
     assert re.search(rf"cannot use the lock service at \S+: {re.escape(cause)}", caplog.text)
@@ -268,7 +269,7 @@ def test_each_cause_of_an_outage_is_logged_once_up_to_a_limit(tmp_path: Path, ca
         async with asyncio.timeout(SECONDS), open_node(settings(tmp_path, 1), PROCESS, service=Failing(Lock())) as node:
             await leading(node)
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
     logged = [line.rpartition(": ")[2] for line in caplog.messages if line.startswith("cannot use the lock service")]
     assert logged == ["connection refused", "WRONGPASS", "a", "b", "c"]
     assert sum(record.levelname == "WARNING" for record in caplog.records) == len(logged)
@@ -289,7 +290,7 @@ def test_node_with_injected_lock_service_requests_configured_lease(tmp_path: Pat
                 await leading(node)
                 assert lock.expires < time.monotonic() + 0.5
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_grant_longer_than_requested_logs_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
@@ -300,7 +301,7 @@ def test_grant_longer_than_requested_logs_warning(tmp_path: Path, caplog: pytest
             assert node.replica.leads_until() < time.monotonic() + 0.25
 
     with caplog.at_level(logging.WARNING):
-        asyncio.run(main())
+        run_on_idle_clock(main())
     assert "granted a lease of 2 s instead of 0.4 s, so failover will take that much longer" in caplog.text
 
 
@@ -316,7 +317,7 @@ def test_freed_lock_is_acquired_immediately(tmp_path: Path) -> None:
                 lock.freed.set()
                 await leading(node)
 
-    asyncio.run(main())
+    run_on_idle_clock(main())
 
 
 def test_transport_rejects_spec_that_is_not_a_lease_client() -> None:

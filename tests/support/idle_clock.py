@@ -1,0 +1,42 @@
+"""Run nodes on a clock that a busy machine cannot advance, for tests in which a short timer must not expire."""
+
+from __future__ import annotations
+
+import asyncio
+import selectors
+import time
+from collections.abc import Coroutine
+from typing import Any, TypeVar
+
+import pytest
+
+T = TypeVar("T")
+
+
+class IdleClockSelector(selectors.DefaultSelector):
+    """A selector whose clock counts only the time spent waiting, and never more than the event loop asked for."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.now = time.monotonic()
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        started_at = time.perf_counter()
+        events = super().select(timeout)
+        waited = time.perf_counter() - started_at
+        self.now += waited if timeout is None else min(waited, timeout)
+        return events
+
+
+def run_on_idle_clock(main: Coroutine[Any, Any, T]) -> T:
+    """Run `main` like `asyncio.run`, but with a `time.monotonic` that never passes the next timer.
+
+    All nodes and services must run in this event loop, because other processes keep the real time.
+    """
+    selector = IdleClockSelector()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(time, "monotonic", lambda: selector.now)
+        # A node would take the time that this clock omits for a system suspend.
+        patch.setattr("oneleader.runtime.wiring.get_suspended_seconds", lambda: 0.0)
+        with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
+            return runner.run(main)
